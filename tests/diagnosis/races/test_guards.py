@@ -165,6 +165,25 @@ def test_one_idempotency_key_charges_once_but_does_not_protect_rows(adds_row, co
     assert "idempotency" not in proof.advice
 
 
+@pytest.mark.parametrize(
+    ("column", "method", "code"),
+    [
+        ("unsent", "PUT", HARMLESS),
+        ("stock", "POST", HARMLESS),
+        ("stock", "PUT", GUARD_PASSED_TWICE),
+    ],
+)
+def test_an_identical_put_does_not_excuse_that_both_get_the_last_one(column, method, code):
+    def take(db):
+        if not getattr(db.get("item"), column):
+            return 409
+        db.call(CHARGES, "the same", method)
+        db.update("item", **{column: 0})
+        return 200
+
+    assert prove(stage({"item": {column: 1}}, take)).code == code
+
+
 # Jobs, and routes that answer as usual
 
 

@@ -110,6 +110,10 @@ def count_effects(*calls):
         lambda key: Sent("POST", URL, [("Repeatability-Request-ID", key)]),
         lambda key: Sent("POST", URL, body=b'{"idempotency_key": "%b"}' % key.encode()),
         lambda key: Sent("POST", URL, body=b"Action=Run&ClientToken=%b" % key.encode()),
+        lambda key: Sent("POST", URL, [("Upstash-Deduplication-Id", key)]),
+        lambda key: Sent("POST", URL, body=b'{"MessageDeduplicationId": "%b"}' % key.encode()),
+        lambda key: Sent("POST", URL, body=b"E.member.1.MessageDeduplicationId=%b" % key.encode()),
+        lambda key: Sent("POST", URL, body=b'{"dedup_key":"%b"}' % key.encode()),
         lambda key: Sent("POST", f"{URL}?idempotencyKey={key}"),
     ],
 )
@@ -118,12 +122,34 @@ def test_calls_with_one_key_are_one_effect(make):
     assert count_effects(make(""), make("")) == 2
 
 
+@pytest.mark.parametrize("method", ["PUT", "DELETE"])
+@pytest.mark.parametrize("other", [{"url": f"{URL}/2"}, {"url": f"{URL}/1?a=1"}, {"body": b"b"}])
+def test_different_puts_are_different_effects(method, other):
+    sent = Sent(method, f"{URL}/1", body=b"a")
+    assert count_effects(sent, sent._replace(**other)) == 2
+    assert count_effects(sent, sent._replace(headers=[("Date", "later")])) == 1
+
+
+GRANT = b"urn:ietf:params:oauth:grant-type:"
+
+
 @pytest.mark.parametrize(
     ("sent", "n_effects"),
     [
         (Sent("GET", URL), 0),
         (Sent("HEAD", URL), 0),
-        (Sent("DELETE", URL), 2),
+        (Sent("OPTIONS", URL), 0),
+        (Sent("QUERY", URL, body=b"a"), 0),
+        (Sent("DELETE", URL), 1),
+        (Sent("PUT", URL, body=b"a"), 1),
+        (Sent("PATCH", URL, body=b"a"), 2),
+        (Sent("POST", URL, body=b"a=b&grant_type=%bjwt-bearer" % GRANT.replace(b":", b"%3A")), 0),
+        (Sent("POST", URL, body=b'{"grant_type": "%btoken-exchange"}' % GRANT), 0),
+        (Sent("POST", f"{URL}?grant_type=client_credentials"), 0),
+        (Sent("POST", URL, body=b"grant_type=password&password=a"), 0),
+        (Sent("POST", URL, body=b"grant_type=password&password=a&totp=1"), 2),
+        (Sent("POST", URL, body=b"grant_type=%bdevice_code" % GRANT), 2),
+        (Sent("POST", URL, body=b"grant_type=authorization_code&type=%bjwt-bearer" % GRANT), 2),
         (Sent("POST", URL, [("X-Request-Id", "a")], b'{"idempotency_key": null}'), 2),
         (Sent("POST", URL, body=b"grant_type=client_credentials"), 0),
         (Sent("POST", URL, body=b"grant_type=refresh_token"), 2),

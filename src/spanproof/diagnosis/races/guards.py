@@ -22,12 +22,16 @@ from spanproof.probe.races.model import (
     Run,
     name_other,
 )
+from spanproof.probe.races.outside import IDEMPOTENT
 from spanproof.probe.races.serving.messages import Visit
 
 _REMOVING: Final = (
     r"(?i)^DELETE |(?<![a-z])(?:delete|remove|destroy|archive|revoke|cancel|unsubscribe|logout)"
 )
 _LOOKING_UP: Final = r"(?i)search|query|graphql"
+_STOCK: Final = (
+    r"(?i)(?:^|_)(?:stock|left|remaining|available|quantity|seats|balance|credits?)(?:_|$)"
+)
 _FOR_ONE_USE: Final = r"(?i)code|token|otp|nonce|link|invit|voucher|coupon|grant|challenge"
 
 
@@ -117,6 +121,17 @@ def only_fills_twice(race: Race, visits: tuple[Visit, Visit]) -> bool:
     return are_pages or all(re.search(_LOOKING_UP, call) for call in calls)
 
 
+def _has_acted_once(race: Race, changes: list[Change]) -> bool:
+    """Return whether both have made the call that the guard is about, and the service ignores one.
+
+    A PUT may also just pass on a count, of which both have taken the last.
+    """
+    calls = _count_calls(race.run)
+    merged = [call for call, n in calls.items() if n > race.run.outcome.effects.count(call)]
+    has_stock = any(re.search(_STOCK, column) for one in changes if one.old for column in one.new)
+    return any(not (has_stock and call.startswith(IDEMPOTENT)) for call in merged)
+
+
 def gives_twice(race: Race, visits: tuple[Visit, Visit], *, has_more_sessions: bool) -> bool:
     """Return whether a guard that is passed twice does harm, although the rows are right.
 
@@ -129,8 +144,8 @@ def gives_twice(race: Race, visits: tuple[Visit, Visit], *, has_more_sessions: b
         return False  # the guard is about a session or a log
     if has_more_sessions or all(_is_guarded_login(race, name) for name in NAMES):
         return True
-    if any(n > race.run.outcome.effects.count(call) for call, n in _count_calls(race.run).items()):
-        return False  # both have made the call, and its idempotency key has done its job
+    if _has_acted_once(race, changes):
+        return False
     if all(_are_both_successes(*_get_answers(race, name)) for name in NAMES):
         return False  # as with "created" and "exists already"
     return any(map(_uses_up, changes))

@@ -266,7 +266,10 @@ class Change(NamedTuple):
 
 
 class KeyedEffect(NamedTuple):
-    """A call with an idempotency key. The service acts once for all that have the same."""
+    """A call with an idempotency key, or a PUT or a DELETE, whose key is all that it sends.
+
+    The service acts once for all that have the same key.
+    """
 
     name: str
     key: str

@@ -1,8 +1,9 @@
 """Decides on outside calls: which recorded one answers, what it is called, and whether it acts.
 
-Sources: RFC 3986 and 9110; RFC 6749, sections 4.4 and 6. For idempotency keys: the IETF's draft
+Sources: RFC 3986; RFC 9110, section 9.2, and the IETF's "The HTTP QUERY Method". For logins: RFC
+6749, sections 4.3, 4.4 and 6; RFC 7522, 7523 and 8693. For idempotency keys: the IETF's draft
 "The Idempotency-Key HTTP Header Field", OASIS's "Repeatable Requests" 1.0, the API references of
-PayPal and Square, and the members that botocore's models mark as `idempotencyToken`.
+PayPal, Square, SQS, SNS and QStash, and the members that botocore marks as `idempotencyToken`.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from collections.abc import Collection, Iterable, Sequence
 from functools import lru_cache
 from hashlib import sha256
 from typing import Final, NamedTuple
-from urllib.parse import unquote, unquote_plus
+from urllib.parse import unquote, unquote_plus, unquote_to_bytes
 
 from ..files import find_installed
 from .masking import VARIES
@@ -27,15 +28,22 @@ _VERSION: Final = r"[vV]\d{1,2}(?:\.\d)?(?:(?:alpha|beta)\d?)?|oauth2"
 _CAPITALIZED: Final = r"(?=[AEIOU]|.[a-z]{0,3}[aeiouy])[A-Z][a-z]{2,15}"  # with a vowel
 _WORDS: Final = rf"[A-Z]{{1,5}}|[a-z]{{0,15}}(?:{_CAPITALIZED})*(?:Id|ID|URL)?"
 _THIS_MACHINE: Final = r"localhost|127\.[\d.]+|\[::1]"
-_READING: Final = ("GET", "HEAD")
+_READING: Final = ("GET", "HEAD", "OPTIONS", "QUERY", "TRACE")
+IDEMPOTENT: Final = ("PUT", "DELETE")
 _KEY_HEADER: Final = (
     r"(?i).*idempoten(?:cy|ce|t).*|paypal-request-id|repeatability-request-id|x-amzn?-client-token"
+    r"|.*deduplication-id"
 )
-_KEY_FIELD: Final = (  # in JSON, a form or a query
-    rb"""(?i)(?:^|["&])(?:idempoten(?:cy|ce)[_-]?(?:key|token)|client(?:request)?token)"""
+_KEY_FIELD: Final = (  # in JSON, a form or a query; a dot ends the prefix of an entry in a batch
+    rb"""(?i)(?:^|["&.])(?:idempoten(?:cy|ce)[_-]?(?:key|token)|client(?:request)?token"""
+    rb"""|(?:message)?[_-]?dedup(?:e|lication)?[_-]?(?:id|key))"""
     rb"""(?:"\s*:\s*(?!\s|null)"?|=)([^"&,}]+)"""
 )
-_LOGIN: Final = rb'grant_type(?:=|"\s*:\s*")client_credentials'
+_LOGIN: Final = (  # with what the client keeps, unlike a code that is used up
+    rb'grant_type(?:=|"\s*:\s*")(?:client_credentials|password'
+    rb'|urn:ietf:params:oauth:grant-type:(?:jwt-bearer|saml2-bearer|token-exchange))(?:["&]|$)'
+)
+_ONE_TIME_CODE: Final = rb'(?i)(?:^|["&])(?:t?otp|(?:\w+_)?code)(?:=|"\s*:)'
 _REFRESH: Final = rb'refresh_token(?:=|"\s*:\s*")([^"&]+)'
 # The files that send traces, metrics and reports of errors. Others of these packages are
 # middleware, and so in the stack of the application's own calls.
@@ -142,10 +150,18 @@ def find_effect(sent: Sent, exchange: Exchange) -> Effect | None:
         return None
     if not exchange.was_sent:  # it has not reached the service
         return None
-    if re.search(_LOGIN, sent.body):  # a client may ask for its own token any number of times
+    if _is_repeatable_login(sent):  # a client may ask for a token any number of times
         return None
     name, key = f"{sent.method} {name_address(exchange.url)}", _find_key(sent)
+    if not key and sent.method in IDEMPOTENT:
+        key = repr((read_url(sent.url), sent.body)).encode()
     return KeyedEffect(name, sha256(key).hexdigest()) if key else name
+
+
+def _is_repeatable_login(sent: Sent) -> bool:
+    texts = (text for text in (sent.body, read_url(sent.url).query.encode()) if b"grant" in text)
+    fields = b"&".join(map(unquote_to_bytes, texts))
+    return bool(re.search(_LOGIN, fields)) and not re.search(_ONE_TIME_CODE, fields)
 
 
 def list_single_uses(sent: Sent) -> list[SingleUse]:

@@ -115,7 +115,8 @@ def by_botocore(_number):
     login = {"aws_access_key_id": "test", "aws_secret_access_key": os.environ["TOKEN"]}
     create = botocore.session.get_session().create_client
     client = keep("s3", lambda: create("s3", "us-east-1", endpoint_url=PLAIN, **login))
-    return client.put_object(Bucket="bucket", Key="botocore", Body=BODY)["ETag"]
+    body = BODY + uuid.uuid4().bytes  # the same twice would be one effect
+    return client.put_object(Bucket="bucket", Key="botocore", Body=body)["ETag"]
 
 
 def call_by_httpx(library):
