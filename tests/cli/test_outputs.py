@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import gzip
 import json
 import os
@@ -19,8 +20,10 @@ from tests.support.traces import EARLY_CONSUMERS, LATE_CLOCK
 
 import spanproof as package
 from spanproof import LimitError, Verdict, cli
+from spanproof.errors import UsageError
 from spanproof.formats.how import How
 from spanproof.formats.readers import read_file
+from spanproof.recording.output import written
 from spanproof.table.identity import identify
 from spanproof.topics.registry import CHECKS
 from spanproof.topics.threads.race import search
@@ -76,6 +79,13 @@ def test_an_input_is_not_overwritten(tmp_path, capsys, command):
 def test_an_ending_without_a_format_is_refused_before_anything_is_read(tmp_path, capsys):
     assert cli.main(["draw", "nothing.json", "-o", str(tmp_path / "picture.png")]) == 2
     assert "--format text|svg" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("number", "hint"), [(errno.ENOSPC, "free some"), (errno.EIO, "the path")])
+def test_a_full_disk_is_no_wrong_path(tmp_path, number, hint):
+    with pytest.raises(UsageError) as raised, written(str(tmp_path / "baseline.json")):
+        raise OSError(number, os.strerror(number))
+    assert hint in raised.value.hint
 
 
 def test_a_file_that_is_replaced_keeps_its_permissions(tmp_path):

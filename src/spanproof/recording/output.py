@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import sys
 from collections.abc import Iterator
@@ -57,7 +58,11 @@ def written(out: str) -> Iterator[BinaryIO]:
     except BrokenPipeError:
         raise
     except OSError as error:
-        raise UsageError(f"{out}: {error.strerror or error}", "check the path") from None
+        is_full = error.errno in (errno.ENOSPC, errno.EDQUOT)
+        hint = (
+            "free some space there, or name a file on another disk" if is_full else "check the path"
+        )
+        raise UsageError(f"{out}: {error.strerror or error}", hint) from None
 
 
 def _guarded(file: BinaryIO) -> BinaryIO:

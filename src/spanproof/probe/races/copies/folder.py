@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Final
 
+from ... import spool
 from ...system import make_id
 from ..model import NotReplayedError
 
@@ -53,10 +54,26 @@ def describe_full_disk(error: BaseException | None) -> NotReplayedError | None:
     for _ in range(_CAUSES_MAX):
         is_full = isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT)
         if is_full or (isinstance(error, sqlite3.Error) and "disk is full" in str(error)):
-            reason = f"the disk of {_choose_parent()} is full, so there is no room for the copies"
+            reason = f"the disk of {_find_fullest()} is full, so there is no room for the copies"
             return NotReplayedError(reason, "free some space there, or set TMPDIR to another disk")
         error = error and (error.__cause__ or error.__context__)
     return None
+
+
+def _find_fullest() -> str:
+    """`dev` keeps snapshots in a folder of its own, which may be on another disk than the copies.
+
+    That is so if TMPDIR is too long for us, or was full already when `tempfile` tried it.
+    """
+    folders = [_choose_parent(), spool.races.rpartition("/spanproof-")[0]]
+    return min(filter(None, folders), key=_count_free_bytes)
+
+
+def _count_free_bytes(folder: str) -> float:
+    try:
+        return shutil.disk_usage(folder).free
+    except OSError:
+        return float("inf")
 
 
 def _choose_parent() -> str:
