@@ -4,7 +4,8 @@
              own         unclear    lost
 
 *Lost* time is a wait for a processor. *Unclear* time was spent asleep, perhaps because another
-thread or a child waited for one. Spans without these attributes have neither.
+thread or a child waited for one. Spans without these attributes have neither. A wait for
+`dev --races` is subtracted as lost time is (calls/racing.py).
 
 The other side of a call may have waited too, but nothing measures that. So a call's length is all
 but its lost time: if doubt excused a call, load would let every slow one pass.
@@ -68,18 +69,23 @@ class Times(NamedTuple):
 class Delays:
     """By row. A span's *pause* is the time since a span of its request last ended or began."""
 
-    def __init__(self, attributes: CallAttributes, duration: Int64, is_call: Mask) -> None:
+    def __init__(
+        self, attributes: CallAttributes, duration: Int64, is_call: Mask, held: Int64 | None
+    ) -> None:
         self._attributes, self._duration, self._is_call = attributes, duration, is_call
-        self.has_any = bool(attributes.find_keys(_KEYS.__contains__))
+        self.has_any = held is not None or bool(attributes.find_keys(_KEYS.__contains__))
+        self.held = np.broadcast_to(np.int64(0), duration.shape) if held is None else held
 
     def time_spans(self, rows: Integers, elapsed: Int64 | None = None) -> Times:
         """`elapsed` is a part of each span that has all its delay; by default, the whole."""
         elapsed = self._duration[rows] if elapsed is None else elapsed
-        return Times.of(elapsed, self._lost[rows], self._unclear[rows] * ~self._is_call[rows])
+        lost = self._lost[rows] + self.held[rows]
+        return Times.of(elapsed, lost, self._unclear[rows] * ~self._is_call[rows])
 
     def doubt_calls(self, rows: Integers) -> Times:
         """With the time for which the other side of each may have waited for a processor."""
-        return Times.of(self._duration[rows], self._lost[rows], self._unclear[rows])
+        lost = self._lost[rows] + self.held[rows]
+        return Times.of(self._duration[rows], lost, self._unclear[rows])
 
     def time_pauses(self, rows: Integers, elapsed: Int64) -> Times:
         """Of the given times before these spans."""

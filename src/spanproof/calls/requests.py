@@ -25,6 +25,7 @@ from spanproof.calls.delays import Delays
 from spanproof.calls.hashes import SpanHashes
 from spanproof.calls.intruders import are_intruders
 from spanproof.calls.open_spans import shorten_open_spans
+from spanproof.calls.racing import has_holds, measure_holds
 from spanproof.calls.services import SERVICES, Service, name_services
 from spanproof.calls.timeline import Timeline
 from spanproof.table.facts import has_end, parent_cycles
@@ -165,7 +166,16 @@ class Requests(Timeline, Remembering):
 
     @cached_property
     def delays(self) -> Delays:
-        return Delays(self.attributes, self.duration, self.of_kind(SpanKind.CLIENT))
+        attributes, held = self.attributes, None
+        if has_holds(attributes):
+            held = measure_holds(attributes, self.parent, self.duration, self.only_servers)
+        return Delays(attributes, self.duration, self.of_kind(SpanKind.CLIENT), held)
+
+    def measure_transits(self, callers: Int32, servers: Int32) -> Int64:
+        """Return the time of each call outside its server's span, and not in connecting."""
+        held, duration = self.delays.held, self.duration
+        outside = duration[callers] - duration[servers] - self.connecting_ns[callers]
+        return outside - (held[callers] - held[servers]).clip(0)
 
     @cached_property
     def services(self) -> frozenset[Service]:

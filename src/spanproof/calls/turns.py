@@ -156,7 +156,7 @@ class Siblings:
         requests, rows = self._requests, self._served
         is_called = mask_of(requests.only_servers, len(requests))[rows]
         caller = np.where(is_called, requests.parent[rows], rows)
-        lost = requests.duration[caller] - requests.duration[rows] - requests.connecting_ns[caller]
+        lost = requests.measure_transits(caller, rows)
         return rows, caller, lost.clip(0)
 
     @cached_property

@@ -200,7 +200,7 @@ def _end_step(work: Work, key: int, start: int, first: Reading | None) -> None:
     usage = measure_usage(first, start, end)
     seen = [*list_seen(work.root.span_id + _ON_LOOP, start, end)]
     places: Counter[Place] = Counter()
-    excused = 0
+    excused = work.measure_holds(start, end)
     for place, expected, step in seen:
         if expected in (IMPORT, DEBUGGER):
             excused += weigh_step(step, usage)

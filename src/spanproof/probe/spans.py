@@ -36,6 +36,7 @@ _LATE_NS: Final = 10**9  # after its end, a request's threads and tasks still wo
 _SAMPLED_NS: Final = 10**8  # a shorter time without a call gets no span
 _QUICK_NS: Final = 10**7
 _QUICK_MAX: Final = 2000
+_HELD: Final = "spanproof.races.held_ms"
 
 # The statements that were quick the last time. To save a write, they are written only at their end.
 _quick: Final[set[str]] = set()
@@ -195,6 +196,7 @@ class Work:
         # For `scheduler`:
         self._paused_at = root.start  # when a span last ended, or one that is no call began
         self._reading: Reading | None = None  # from that time; none if a call has begun since
+        self.holds: tuple[tuple[int, int], ...] = ()  # from when to when `--races` made it wait
         self._delay_ns = 0  # by which the machine may have delayed its work after its end
 
         if self.recording:
@@ -249,8 +251,14 @@ class Work:
         else:
             unclear = usage.measure_for_helpers() if usage.is_helped else 0
         span.attributes.update(describe_delay(usage, unclear, keys))
+        if keys is OF_SPAN and (held := self.measure_holds(since, until)):
+            span.attributes[_HELD] = held // 10**6
         if self.root.is_finished and span is not self.root:
             self._delay_ns += usage.waiting + usage.measure_unclear()
+
+    def measure_holds(self, since: int, until: int) -> int:
+        """Return how much of this period it has waited for `--races`."""
+        return sum(max(min(end, until) - max(start, since), 0) for start, end in self.holds)
 
     def announce(self, span: Span) -> None:
         """Write what is known of a span that goes on."""

@@ -64,7 +64,7 @@ def measure_unclear(usage: Usage, steps: Sequence[Step], *, counts_other_threads
 def measure_block(usage: Usage, unclear: int, excused: int) -> tuple[int, int]:
     """Return for how long a step blocked its loop, or 0, and how much of that is in doubt.
 
-    `excused` is the time of imports and of the debugger.
+    `excused` is the time of imports, of the debugger and of `--races`.
     """
     most = usage.elapsed - usage.waiting - excused
     if most - unclear >= BLOCKED_NS:

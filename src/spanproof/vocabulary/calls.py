@@ -110,6 +110,11 @@ LOST_MS: Final = ("spanproof.busy.lost_ms",)
 UNCLEAR_MS: Final = ("spanproof.busy.unclear_ms",)  # also of that event
 LOST_BEFORE_MS: Final = ("spanproof.busy.lost_before_ms",)
 UNCLEAR_BEFORE_MS: Final = ("spanproof.busy.unclear_before_ms",)
+# The waits for `dev --races` (calls/racing.py).
+HELD_MS: Final = ("spanproof.races.held_ms",)
+OUTSIDE_MS: Final = ("spanproof.races.outside_ms",)
+EARLIER_MS: Final = ("spanproof.races.earlier_ms",)
+EARLIER_AGO_MS: Final = ("spanproof.races.earlier_ago_ms",)
 # Of its hooks for jobs (probe/queues.py, probe/hooks/rq.py, probe/hooks/apscheduler.py).
 POSTPONED: Final = ("spanproof.job.postponed",)
 ROUND: Final = ("spanproof.job.round",)

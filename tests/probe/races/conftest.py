@@ -63,7 +63,7 @@ def dev(tmp_path, monkeypatch, request):
 
     @contextmanager
     def start(*command, driver="sqlite", options=(), is_server=True, is_busy=False, **variables):
-        variables |= {"DRIVER": driver, "TMPDIR": str(tmp_path / "temporary")}
+        variables = {"DRIVER": driver, "TMPDIR": str(tmp_path / "temporary"), **variables}
         variables |= {"XDG_STATE_HOME": str(tmp_path), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
         variables |= {"PYTEST_CURRENT_TEST": ""}
         variables |= {} if "sqlite" in driver else request.getfixturevalue("postgres")

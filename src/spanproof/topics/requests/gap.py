@@ -162,7 +162,8 @@ def _find_between(part: Recording) -> tuple[Suspects, Int64]:
     requests, limits = part.requests, part.thresholds
     servers = requests.only_servers
     callers = requests.parent[servers]
-    gap = requests.duration[callers] - requests.duration[servers] - requests.connecting_ns[callers]
+    # `time_spans` wants a part that has all the delay of its span.
+    gap = requests.measure_transits(callers, servers) + requests.delays.held[callers]
     times, whole = requests.delays.time_spans(callers, gap), requests.delays.time_spans(callers)
     chosen, gap, _unclear = _judge_lengths(times, whole, limits)  # a call has no such time
     chosen &= ~requests.attributes.failed[callers] & requests.ordinary[callers]

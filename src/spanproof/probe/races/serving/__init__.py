@@ -12,5 +12,5 @@ just before that write. So a request that only reads waits for no snapshot, and 
 A request's `recordings` have its `bodies`, its `stores`, and the `exchanges` with other services,
 from which a replay answers its calls. `deliveries` parks a further fork for each job that it sends,
 and `visits` describes both for `dev`.
-While a request runs, `priority` holds the replays back.
+While a request runs, `priority` holds the replays back, and `excusing` notes what it waits for.
 """

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
 from ... import spool
-from ...spans import CLIENT, INTERNAL, Span
-from ...system import Held, read_clock
+from ...spans import CLIENT, Span
+from ...system import Held
 from ..model import NotReplayedError, Store
 from ..stopwatch import Stopwatch
+from .excusing import excuse_time
 from .messages import WSGI
 from .recordings import Recording, running
 
@@ -18,7 +17,6 @@ if TYPE_CHECKING:
     from .parking import Fork
 
 _QUIET_SECONDS_MAX: Final = 0.05  # of the application's own time
-_NOTICEABLE_NS: Final = 2 * 10**7
 
 forking_lock: Final = Held.make_lock()
 
@@ -69,17 +67,6 @@ def copy_data(recording: Recording, span: Span, stores: list[Store]) -> None:
                 recording.fork.copy(stores, recording.holders)
             except NotReplayedError as error:
                 recording.fork, recording.obstacle = None, _explain(error)
-
-
-@contextmanager
-def excuse_time(parent: Span) -> Iterator[None]:
-    """The rules must not blame the application for the time that we take."""
-    start = read_clock()
-    yield
-    if parent.work and (end := read_clock()) - start > _NOTICEABLE_NS:
-        span = Span("copy data for --races", INTERNAL, {"spanproof.sampled": "expected"}, parent)
-        span.start, parent.work.blocked_until = start, end
-        span.finish()
 
 
 def _explain(error: NotReplayedError) -> str:

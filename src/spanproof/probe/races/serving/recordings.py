@@ -45,6 +45,8 @@ class Recording:
         self.test = _name_test() if is_test else ""
         self.pages, self.time_ns = pages, Held.wall_clock()
         self.span: Span | None = None  # until its end: the span refers to it in turn
+        self.attributes: dict[str, int] = {}  # for that span
+        self.thread: object = None  # stands for the one on which it has begun
         self.has_ended = False
         self.fork: Fork | None = None
         self.reads: dict[str, None] = {}
@@ -82,6 +84,7 @@ class Recording:
         """A request or a task within it has begun, answered or ended. The first is its own."""
         if self.span is None and root.kind == SERVER and not self.has_ended:
             self.span = root
+            root.attributes.update(self.attributes)
         elif self.span is root and (end := self.end_later):
             self.end_later = None
             end(self)

@@ -23,7 +23,8 @@ from ...statements import drop_comments, read_statement
 from ..cache_keys import is_of_queue, is_of_session, name_key
 from ..redis_commands import describe_command, describe_redis
 from .bodies import BYTES_MAX
-from .forking import copy_data, excuse_time, forking_lock, park
+from .excusing import excuse_end, excuse_start, excuse_time
+from .forking import copy_data, forking_lock, park
 from .messages import ASGI, WSGI
 from .priority import claim_processors
 from .recordings import (
@@ -72,7 +73,7 @@ def watch(call: Call, app: Any, protocol: str, *, is_test: bool) -> Steps:
     recording = Recording(app, protocol, head, is_test=is_test)
     is_safe = recording.request.method in _SAFE
     claim_processors(recording.urgent_until_ns)
-    with forking_lock:  # a new request must not begin during a fork
+    with excuse_start(recording), forking_lock:  # a new request must not begin during a fork
         if not is_safe and _repeats[recording.key] < _REPEATS_MAX:
             park(recording)
         running.add(recording)
@@ -211,10 +212,11 @@ def _end(recording: Recording) -> None:
         recording.obstacle = f"its body has more than {BYTES_MAX // 10**6} MB (send a smaller one)"
     if recording.obstacle and (recording.writes or recording.keys):
         _report(route or f"{request.method} {request.path}", recording.obstacle)
-    if fork:
-        _hand_over(recording, fork, span, status)
-    elif span and request.method == "GET" and recording.reads and not recording.writes:
-        send_reader(recording, span, status)
+    with excuse_end(recording, span):
+        if fork:
+            _hand_over(recording, fork, span, status)
+        elif span and request.method == "GET" and recording.reads and not recording.writes:
+            send_reader(recording, span, status)
     claim_processors(max((other.urgent_until_ns for other in running.copy()), default=0))
 
 

@@ -75,8 +75,7 @@ def _read_time(part: Recording) -> int:
 def _measure_losses(requests: Requests, least: int) -> Int64:
     """By row: for an arrival, the time that its call spent outside it."""
     servers, lost = requests.only_servers, np.zeros(len(requests), np.int64)
-    callers = requests.parent[servers]
-    own = requests.duration[callers] - requests.duration[servers] - requests.connecting_ns[callers]
+    own = requests.measure_transits(requests.parent[servers], servers)
     lost[servers[own >= least]] = own[own >= least]
     return lost
 
