@@ -223,6 +223,13 @@ def test_go_s_nested_values_are_unwrapped():
     assert found == {"k": {"a": [b"\0\1\xff", 2.0]}}
 
 
+def test_go_s_attributes_may_be_plain_objects():
+    span = go(GIST[0]) | {"Attributes": [{"Key": "a"}, {"n": 2}], "Resource": {"service.name": "b"}}
+    table = read(json.dumps(span)).table
+    assert in_full(table)[ROOT]["attributes"] == {"Key": "a", "n": 2}
+    assert table.attribute("resources", "service.name") == ["b"]
+
+
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "end", "is_skewed"),

@@ -34,15 +34,12 @@ JAVASCRIPT: Final = shape(
 )
 
 _GO_CONTEXT: Final = shape("TraceID SpanID TraceFlags TraceState Remote")
-_GO_PAIR: Final = shape("Key", Value=shape("Type Value"))
 GO: Final = shape(
     "Name SpanKind StartTime EndTime DroppedAttributes DroppedEvents DroppedLinks ChildSpanCount "
-    "InstrumentationScope InstrumentationLibrary",
+    "InstrumentationScope InstrumentationLibrary Attributes Resource",
     SpanContext=_GO_CONTEXT,
     Parent=_GO_CONTEXT,
     Status=shape("Code Description"),
-    Attributes=_GO_PAIR,
-    Resource=_GO_PAIR,
-    Events=shape("Name Time DroppedAttributeCount", Attributes=_GO_PAIR),
-    Links=shape("DroppedAttributeCount", SpanContext=_GO_CONTEXT, Attributes=_GO_PAIR),
+    Events=shape("Name Time DroppedAttributeCount Attributes"),
+    Links=shape("DroppedAttributeCount Attributes", SpanContext=_GO_CONTEXT),
 )

@@ -231,8 +231,16 @@ def _go(fields: Fields) -> tuple[bytes, Span]:
 
 
 def _key_values(fields: Fields, key: str = "Attributes", depth: int = 0) -> list[tuple[str, Any]]:
-    value = partial(_go_value, depth=depth)
-    return each(fields, key, lambda pair: (text_of(pair, "Key"), within(pair, "Value", value)))
+    """In 1.48, a resource is a plain object, and so is each attribute (stdouttrace/json.go)."""
+    if type(fields.get(key)) is dict:
+        return list(pairs_of(fields, key))
+
+    def read(pair: Fields) -> list[tuple[str, Any]]:
+        if "Key" not in pair or "Value" not in pair:
+            return list(pairs_of({key: pair}, key))
+        return [(text_of(pair, "Key"), within(pair, "Value", partial(_go_value, depth=depth)))]
+
+    return [pair for pairs in each(fields, key, read) for pair in pairs]
 
 
 def _go_value(typed: Fields, depth: int) -> Any:
