@@ -1,4 +1,4 @@
-"""What other traces show of a missing parent: its id, or the service that usually has it.
+"""What other traces show of a missing parent: its id, or the service that should have it.
 
 An operation is a service and a span name.
 """
@@ -22,6 +22,7 @@ from spanproof.recording.totals import find_span_ids
 from spanproof.table.grouping import Groups
 from spanproof.table.identity import NO_PARENT, Identity
 from spanproof.table.texts import Texts
+from spanproof.topics.causality.structure import untraced_clients as untraced
 
 CODE: Final = "structure.missing_parent"
 _TRACES_MIN: Final = 2
@@ -40,6 +41,7 @@ class Orphan(NamedTuple):
 
     parent: int
     operation: Operation
+    enclosure: untraced.Enclosure | None
 
 
 def describe_orphans(recording: Recording, rows: Sequence[int]) -> dict[int, Orphan]:
@@ -50,9 +52,12 @@ def describe_orphans(recording: Recording, rows: Sequence[int]) -> dict[int, Orp
 
     identity, name = recording.identity, recording.call_attributes.name
     parent = id_words(recording.spans, "spans", "parent_span_id")[:, 0]
+    enclosures = untraced.find_enclosures(recording, rows)
     return {
         int(recording.positions[row]): Orphan(
-            int(parent[row]), (identity.service_names[identity.service[row]], name.at(row))
+            int(parent[row]),
+            (identity.service_names[identity.service[row]], name.at(row)),
+            enclosures.get(row),
         )
         for row in rows
     }
@@ -93,11 +98,21 @@ def explain(
         ]
     )
     is_elsewhere = dict(zip(orphans, present.tolist(), strict=True))
+    senders = untraced.Senders()
+    if any(orphan.enclosure for orphan in orphans.values()):
+        senders = yield from collect(untraced.list_senders, untraced.Senders.plus)
 
     def complete(finding: Finding) -> Finding:
-        elsewhere, operation = is_elsewhere[finding.rows[0]], orphans[finding.rows[0]].operation
+        _parent, operation, enclosure = orphans[finding.rows[0]]
+        elsewhere = is_elsewhere[finding.rows[0]]
         evidence = finding.evidence | {"in_another_trace": elsewhere}
         message = finding.message
+        may_be_remote = not elsewhere and evidence["where"] != "process"
+        caller = enclosure and untraced.choose_untraced(
+            enclosure, senders, parents.get(operation, {})
+        )
+        if enclosure and caller and may_be_remote:
+            return _blame_client(replace(finding, evidence=evidence), caller, enclosure)
         message += ": its id is in another trace" if elsewhere else _WHERE[evidence["where"]]
         if (service := find_usual_parent(parents, operation)) is not None:
             evidence["usual_parent"] = service
@@ -105,6 +120,17 @@ def explain(
         return replace(finding, message=message, evidence=evidence)
 
     return tuple(complete(f) if f.code == CODE else f for f in findings)
+
+
+def _blame_client(finding: Finding, caller: str, enclosure: untraced.Enclosure) -> Finding:
+    lack = f"it runs within a request of {caller}, which has no {enclosure.protocol} client span"
+    return replace(
+        finding,
+        message=f"{finding.message}: {lack}",
+        evidence=finding.evidence | {"untraced_caller": caller},
+        advice=f"add OpenTelemetry's instrumentation for the {enclosure.protocol} client of "
+        f"{caller}; if it has that already, check for filters and dropped batches",
+    )
 
 
 def find_usual_parent(counts: ParentCounts, operation: Operation) -> str | None:
