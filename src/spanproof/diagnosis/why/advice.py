@@ -6,10 +6,11 @@ from collections.abc import Sequence
 from typing import Final
 
 from spanproof.calls.accounts import advise_by_message
+from spanproof.calls.proxies import advise_on_flag
 from spanproof.diagnosis.why.attributes import RELEASE
 from spanproof.diagnosis.why.blame import Cause
 from spanproof.diagnosis.why.changes import DURING, Change, Split
-from spanproof.diagnosis.why.failures import find_account, read_message
+from spanproof.diagnosis.why.failures import find_account, find_flag, read_message
 from spanproof.diagnosis.why.model import Attribute, Kind
 
 _STEADY_SHARE: Final = 0.75  # of a place's spans, that are slow
@@ -42,14 +43,7 @@ def _advise_change(split: Split, cause: Cause, *, is_set_apart: bool) -> str:
     """Without advice to compare requests, if an attribute already sets the bad ones apart."""
     change = cause.lead
     if change.fails and change.kind in (Kind.ERRORS, Kind.SILENT):
-        message = read_message(split.scene, change.rows)
-        account = find_account(split.scene, change.rows)
-        is_of_call = account and (change.waits or account.call.timed_out)
-        return (
-            (account.advise_on_cause(message) if account and is_of_call else "")
-            or advise_by_message(message)
-            or _BY_KIND.get(change.kind, "read the status and the logs of the bad example's span")
-        )
+        return _advise_failure(split, change)
     if change.kind is Kind.CALLS:
         what = "skips this call" if change.stops else "makes these calls"
         advice = f"compare the two example traces, and find the change by which it {what}"
@@ -59,6 +53,19 @@ def _advise_change(split: Split, cause: Cause, *, is_set_apart: bool) -> str:
     if change.is_off_path and change.is_growing:
         return "messages arrive faster than it works, so add consumers or slow the senders down"
     return _BY_KIND[change.kind]
+
+
+def _advise_failure(split: Split, change: Change) -> str:
+    message = read_message(split.scene, change.rows)
+    account = find_account(split.scene, change.rows)
+    is_of_call = account and (change.waits or account.call.timed_out)
+    flag = find_flag(split.scene, change.rows)
+    return (
+        advise_on_flag(flag, has_timed_out=bool(account and account.call.timed_out))
+        or (account.advise_on_cause(message) if account and is_of_call else "")
+        or advise_by_message(message)
+        or _BY_KIND.get(change.kind, "read the status and the logs of the bad example's span")
+    )
 
 
 def _advise_time(split: Split, cause: Cause, *, is_set_apart: bool) -> str:

@@ -13,6 +13,7 @@ from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.calls.accounts import Account
 from spanproof.calls.errors import read_errors
 from spanproof.calls.failing import OUTLASTS, sample_failing_calls
+from spanproof.calls.proxies import count_flags, describe_flag, find_usual_flag
 from spanproof.calls.requests import subtree_maxima
 from spanproof.calls.stack_traces import without_stack_trace
 from spanproof.diagnosis.why.changes import (
@@ -319,7 +320,14 @@ def _compare(split: Split, peers: Int32, marked: Mask) -> str:
 def _quote(scene: Scene, rows: Int32) -> str:
     message = hide_in_message(read_message(scene, rows))
     message = message if len(message) <= _MESSAGE_MAX else message[: _MESSAGE_MAX - 1] + "…"
-    return f" ({message})" if message else ""
+    quoted = f" ({message})" if message else ""
+    flag = find_flag(scene, rows)
+    return f"{quoted}; {describe_flag(flag)}" if flag else quoted
+
+
+def find_flag(scene: Scene, rows: Int32) -> str:
+    """The usual response flag of Envoy among these failed spans, or ""."""
+    return find_usual_flag(count_flags(scene.requests, rows), rows.size)
 
 
 def read_message(scene: Scene, rows: Int32) -> str:

@@ -21,15 +21,16 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int64, is_among
-from spanproof.calls.errors import Logged, find_logged, merge_logged
+from spanproof.calls.errors import Logged, find_logged, merge_logged, read_callees
 from spanproof.calls.leaks import are_leaked
+from spanproof.calls.operation import Operation
 from spanproof.calls.reasons import (
     is_address,
 )
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect, together
 from spanproof.rules.searches import Across, Rule
-from spanproof.table.grouping import rows_where
+from spanproof.table.grouping import Groups, rows_where
 from spanproof.topics.requests.origin.caught import list_logged
 from spanproof.topics.requests.origin.constant import raise_constant_errors
 from spanproof.topics.requests.origin.describing import list_findings
@@ -40,7 +41,6 @@ from spanproof.topics.requests.origin.search import (
     add_origins,
     find_above,
     find_failures,
-    find_services_at,
     list_origins,
 )
 from spanproof.topics.requests.origin.signs import (
@@ -52,6 +52,7 @@ from spanproof.topics.requests.origin.signs import (
     survey_signs,
 )
 from spanproof.topics.requests.origin.unanswered import Link, find_unanswered, search_limits
+from spanproof.vocabulary.otlp import SpanKind
 
 _HOPS_MAX: Final = 3  # links between parts that are followed with a pass each
 
@@ -146,7 +147,14 @@ def _name_addresses(found: Origins) -> Steps[Origins]:
 
 
 def _find_services(addresses: frozenset[str], part: Recording) -> set[tuple[str, str, str]]:
-    return find_services_at(addresses, part.requests)
+    """(address, service, its released name) wherever one answered a call to these addresses."""
+    requests, parent = part.requests, part.identity.parent
+    servers = rows_where((requests.kind == SpanKind.SERVER) & (parent >= 0))
+    callees = read_callees(requests.attributes, parent[servers])
+    places = rows_where(callees.matches(addresses.__contains__))
+    pairs = Groups.by(places, callees.codes[places], requests.service.codes[servers[places]])
+    answers = ((callees.at(at), Operation(requests, servers[at])) for at in pairs.first.tolist())
+    return {(address, span.service, span.released.service) for address, span in answers}
 
 
 RULE: Final = Rule({"origins": Across("the origins of errors", search_origins)}, list_findings)

@@ -18,6 +18,7 @@ Read `find_clusters` first, and then `assess`. describing.py puts their results 
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from enum import Enum, auto
 from itertools import chain, dropwhile, islice
@@ -25,6 +26,7 @@ from typing import Final, NamedTuple
 
 from spanproof.calls.accounts import Account
 from spanproof.calls.database_errors import is_of_database, is_pool_error
+from spanproof.calls.proxies import advise_on_flag, find_usual_flag
 from spanproof.calls.reasons import (
     TIMEOUT,
     alike,
@@ -73,6 +75,7 @@ class Cluster(NamedTuple):
 class Advice(Enum):
     """What the advice is based on."""
 
+    PROXY = auto()  # Envoy says why it answered by itself (calls/proxies.py)
     EMPTY_POOL = auto()  # the request that waited is not at fault
     SIGN = auto()  # what shows a failure that has no status (signs.py)
     ACCOUNT = auto()  # the spans of the call, such as its limit and the callee's time
@@ -95,6 +98,8 @@ class Assessment(NamedTuple):
     callee: str  # as the failed spans name it, or ""
     blamed: str  # the callee at fault, or "" if the service itself is
     frames: tuple[Frame, ...]  # of the application in the worst's stack trace, innermost first
+    flags: Counter[str]  # the errors by the response flag of Envoy that explains them
+    flag: str  # the usual one, or ""
     advice: Advice
 
 
@@ -233,6 +238,8 @@ def assess(origins: list[Origin], limits: Thresholds) -> Assessment:
     """Return the decisions about these origins, which are in the order in which they began."""
     worst, account, callee = find_worst(origins), _find_account(origins), _choose_callee(origins)
     frames = _list_frames(worst, limits.find_own_file)
+    flags = sum((origin.flags for origin in origins), Counter[str]())
+    flag = find_usual_flag(flags, _count_errors([origins]))
     return Assessment(
         worst=worst,
         harm=worst.worst.harm,
@@ -243,7 +250,9 @@ def assess(origins: list[Origin], limits: Thresholds) -> Assessment:
         callee=callee,
         blamed=_choose_blamed(callee, account),
         frames=frames,
-        advice=_choose_advice(worst, callee, account, has_own_line=bool(frames)),
+        flags=flags,
+        flag=flag,
+        advice=_choose_advice(worst, callee, account, flag, has_own_line=bool(frames)),
     )
 
 
@@ -289,9 +298,11 @@ def _list_frames(origin: Origin, find_own_file: FindOwnFile | None = None) -> tu
 
 
 def _choose_advice(
-    worst: Origin, callee: str, account: Account | None, *, has_own_line: bool
+    worst: Origin, callee: str, account: Account | None, flag: str, *, has_own_line: bool
 ) -> Advice:
     """Return the best evidence for advice: a call's spans, a line of code, or the message."""
+    if advise_on_flag(flag, has_timed_out=bool(account and account.call.timed_out)):
+        return Advice.PROXY
     if _lacks_connection(worst) and not is_of_database(worst.failure.message, worst.stack_trace):
         return Advice.EMPTY_POOL
     if worst.clues.sign in (Sign.NO_STATUS, Sign.OUTLIVING):

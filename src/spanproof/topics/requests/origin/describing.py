@@ -8,8 +8,9 @@ from dataclasses import replace
 from itertools import chain
 from typing import Any, Final
 
-from spanproof.calls.accounts import Account, advise_by_message
+from spanproof.calls.accounts import advise_by_message
 from spanproof.calls.errors import name_rpc_status
+from spanproof.calls.proxies import describe_flag, rank_flags
 from spanproof.calls.reasons import is_address, is_cancellation, without_files
 from spanproof.calls.stack_traces import find_cause, without_stack_trace
 from spanproof.findings import Finding, Harm
@@ -39,6 +40,7 @@ from spanproof.topics.requests.origin.phases import excuse_phases
 from spanproof.topics.requests.origin.search import Crash, Origin, Origins
 from spanproof.topics.requests.origin.sign_words import advise_on_sign, explain_sign
 from spanproof.topics.requests.origin.signs import Sign
+from spanproof.vocabulary.envoy import FAMILY_OF
 from spanproof.vocabulary.thresholds import Thresholds
 
 _MESSAGE_MAX: Final = 120
@@ -123,7 +125,12 @@ class _Description:
             self._write_message(self.n_errors),
             (assessment.worst.worst.position,),
             self._list_evidence(),
-            details=(*self._describe_calls(), *self._describe_outcome(), *self._describe_stack()),
+            details=(
+                *self._describe_flags(),
+                *self._describe_calls(),
+                *self._describe_outcome(),
+                *self._describe_stack(),
+            ),
             advice=_advise(assessment),
             subject=identify(self.first.released),
             identity=without_files(identify(self.first.failure)),
@@ -138,7 +145,7 @@ class _Description:
             place=f"calls to {callee}" if callee else self.callers[0],
             callee=callee,
             sequel=self._write_sequel(),
-            brief=_write_brief(self.summary, self.operations, assessment.account),
+            brief=_write_brief(self.summary, self.operations, assessment),
             calls=tuple(self._list_calls()),
         )
 
@@ -228,7 +235,15 @@ class _Description:
             evidence["account"] = account.list_evidence()
         if frames := self.assessment.frames:
             evidence["frame"] = frames[0]._asdict()
+        if flags := self.assessment.flags:
+            evidence["response_flags"] = {flag: flags[flag] for flag in rank_flags(flags)}
         return evidence
+
+    def _describe_flags(self) -> Iterator[str]:
+        flags = self.assessment.flags
+        for flag in rank_flags(flags):
+            lead = "The cause" if flags[flag] == self.n_errors else f"In {flags[flag]:,} of them"
+            yield f"{lead}: {describe_flag(flag)}."
 
     def _describe_calls(self) -> Iterator[str]:
         callee, crash = self.assessment.callee, self.assessment.crash
@@ -271,10 +286,13 @@ class _Description:
             yield f"Caused by {abridge(first_exception, _SUMMARY_MAX)}"
 
 
-def _write_brief(summary: str, operations: str, account: Account | None) -> str:
+def _write_brief(summary: str, operations: str, assessment: Assessment) -> str:
     """Return the timeout, or else the message. A mere status needs the operation that gave it."""
     brief = abridge(_APPENDIX.sub("", summary), _MESSAGE_MAX)
-    if is_status_only(brief):
+    account = assessment.account
+    if assessment.advice is Advice.PROXY:  # the status is not the callee's
+        brief = FAMILY_OF[assessment.flag].cause
+    elif is_status_only(brief):
         source = account.call.path[-1].operation if account else operations
         brief = f"{name_rpc_status(brief)} from {source}" if brief else f"{source} fails"
     if not account:
@@ -297,6 +315,8 @@ def _advise(assessment: Assessment) -> str:
 def _advise_on_cause(assessment: Assessment) -> str:
     message = assessment.worst.failure.message
     match assessment.advice:
+        case Advice.PROXY:
+            return FAMILY_OF[assessment.flag].advice
         case Advice.EMPTY_POOL:
             return _advise_on_pool(f"{message} {assessment.worst.stack_trace}")
         case Advice.SIGN:

@@ -14,11 +14,12 @@ from spanproof.calls.accounts import merge_samples
 from spanproof.calls.attributes import SERVER_ERROR
 from spanproof.calls.database_errors import DEADLOCK, are_errors_of, find_pool_errors
 from spanproof.calls.endings import find_expired
-from spanproof.calls.errors import Logged, read_callees, read_errors, select_logged
+from spanproof.calls.errors import Logged, read_errors, select_logged
 from spanproof.calls.failing import FailingCall, sample_failing_calls
 from spanproof.calls.lifetimes import Outside, add_work, are_outside, list_work
 from spanproof.calls.logged_errors import read_error_events
 from spanproof.calls.operation import Operation
+from spanproof.calls.proxies import count_flags
 from spanproof.calls.rates import RequestCounter, find_entering
 from spanproof.calls.reasons import CANCELLED, reason_of, released_reason_of, without_particulars
 from spanproof.calls.requests import Requests
@@ -114,6 +115,7 @@ class Origin(NamedTuple):
     after: frozenset[Failure] = frozenset()  # if all are expired calls: those that had waited
     outside: Outside = {}  # noqa: RUF012 - never changed
     phase: Outcome | None = None  # if all belong to a server's start, or to its end (phases.py)
+    flags: Counter[str] = Counter()  # noqa: RUF012 - never changed; spans by their flag of Envoy
 
     @property
     def key(self) -> tuple[str, ...]:
@@ -134,6 +136,7 @@ class Origin(NamedTuple):
             outside=add_work(self.outside, other.outside),
             worst=min(self.worst, other.worst),
             n_by_harm=self.n_by_harm + other.n_by_harm,
+            flags=self.flags + other.flags,
             requests=self.requests + other.requests,
             entered={
                 harm: Entered.add((own, other.entered[harm])) for harm, own in self.entered.items()
@@ -338,6 +341,7 @@ def list_origins(
                 Outcome(outcomes.outcome[worst]),
             ),
             n_by_harm=Counter(harm.tolist()),
+            flags=count_flags(requests, rows[own]),
             requests=Counter(
                 {
                     (int(kind), key): n
@@ -386,14 +390,3 @@ def _find_crash(requests: Requests, row: int, signs: Signs, stack_trace: str) ->
     is_own = not requests.is_call[row] or requests.attributes.read_source(row)
     is_crash = is_own and requests.is_served[span.entry] and status >= SERVER_ERROR
     return Crash(span.request, status) if is_crash else None
-
-
-def find_services_at(addresses: frozenset[str], requests: Requests) -> set[tuple[str, str, str]]:
-    """(address, service, its released name) wherever one answered a call to these addresses."""
-    parent = requests.identity.parent
-    servers = rows_where((requests.kind == SpanKind.SERVER) & (parent >= 0))
-    callees = read_callees(requests.attributes, parent[servers])
-    places = rows_where(callees.matches(addresses.__contains__))
-    pairs = Groups.by(places, callees.codes[places], requests.service.codes[servers[places]])
-    answers = ((callees.at(at), Operation(requests, servers[at])) for at in pairs.first.tolist())
-    return {(address, span.service, span.released.service) for address, span in answers}
