@@ -210,7 +210,7 @@ def _look_over(among: Registry | None, recording: Recording, *, with_mappings: b
         from spanproof.history.recorded import concerns as has_operations
 
         mappings = [mapping for mapping in mappings if has_operations(identity, [mapping])]
-    numbers = np.flatnonzero(np.bincount(identity.service + 1)[1:]).tolist()
+    numbers = (np.flatnonzero(np.bincount(identity.service + 1)) - 1).tolist()  # −1: no name
     checks = among.checks if among else {}
     return _Overview(
         frozenset(name for name, check in checks.items() if concerns(check, recording)),

@@ -18,7 +18,6 @@ from spanproof.table.indexing import take
 from spanproof.table.interning import Numbering
 from spanproof.table.schema import TIME_MAX
 from spanproof.table.table import Table
-from spanproof.vocabulary.attributes import SERVICE_NAME
 from spanproof.vocabulary.dialects import Dialect
 from spanproof.vocabulary.otlp import SpanKind
 
@@ -206,9 +205,9 @@ def _find_services(identity: Identity, input_of_span: Int32, n_inputs: int) -> d
     pairs = identity.service[rows].astype(np.int64) * n_inputs + input_of_span[rows]
     pairs, at = np.unique(pairs, return_index=True)
     starts = np.unique(pairs // n_inputs, return_index=True)[1]
-    names = identity.table.attribute("resources", SERVICE_NAME)
+    names, numbers = identity.service_names, identity.service[rows[at[starts]]].tolist()
     inputs = np.split(pairs % n_inputs, starts[1:])
-    return {names[row]: inputs[k] for k, row in enumerate(resource[rows[at[starts]]].tolist())}
+    return {names[number]: inputs[k] for k, number in enumerate(numbers)}
 
 
 def _find_shared_pairs(identity: Identity) -> Int64:

@@ -111,12 +111,18 @@ class Identity:
     @cached_property
     def resource_service(self) -> Int32:
         """Internal: the same by row of the resources."""
-        return self._number_values(SERVICE_NAME)
+        return _number_values(self._names_of_resources)
+
+    @cached_property
+    def _names_of_resources(self) -> list[object]:
+        """An empty name is no name."""
+        names = self.table.attribute("resources", SERVICE_NAME)
+        return [None if name == "" else name for name in names]
 
     @cached_property
     def service_names(self) -> list[object]:
         """The value of `service.name` for each number of `service`; the last, for −1, is None."""
-        values = dict.fromkeys(self.table.attribute("resources", SERVICE_NAME))
+        values = dict.fromkeys(self._names_of_resources)
         return [*(value for value in values if value is not None), None]
 
     @cached_property
@@ -128,12 +134,6 @@ class Identity:
             return no_codes(len(self.table))
         programs = np.where(default[self.resource_service], same_resource(self.table), -1)
         return take(programs.astype(np.int32), self.resource)
-
-    def _number_values(self, attribute: str) -> Int32:
-        numbers: dict[object, int] = {None: -1}
-        values = self.table.attribute("resources", attribute)
-        codes = [numbers.setdefault(value, len(numbers) - 1) for value in values]
-        return np.array(codes, np.int32)
 
     @cached_property
     def key(self) -> Int64:
@@ -266,7 +266,8 @@ class Identity:
         left = np.flatnonzero(eligible & (parent >= 0)).astype(np.int32)
         left = left[doubled[key[parent[left]]]]
         kinds = self.table.numbers("spans", "kind")
-        place = number_pairs(self.service, self._number_values(LOCAL_ADDRESS)[self.resource])
+        address = _number_values(self.table.attribute("resources", LOCAL_ADDRESS))
+        place = number_pairs(self.service, address[self.resource])
         alike = np.zeros(key.size, np.int64)
         everyone = number_pairs(key, alike)
         doubts = []
@@ -294,6 +295,11 @@ class Identity:
             parent[left[hit]] = among[found[hit]]
             left = left[~hit]
         return doubts
+
+
+def _number_values(values: list[object]) -> Int32:
+    numbers: dict[object, int] = {None: -1}
+    return np.array([numbers.setdefault(value, len(numbers) - 1) for value in values], np.int32)
 
 
 def find_resources(table: Table) -> Int32:

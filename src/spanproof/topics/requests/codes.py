@@ -110,7 +110,7 @@ _RELEASED: Final[dict[str, Code]] = {
     ),
     "convention.unknown_service": Code.of(
         Harm.HYGIENE,
-        "a service has the SDK's default name",
+        "a service has no name, or the SDK's default",
         "All unnamed programs look like one service, in every backend and in these checks.",
         "Set OTEL_SERVICE_NAME for each program.",
     ),
