@@ -34,6 +34,7 @@ class Holding(NamedTuple):
     row: int
     since: int
     until: int
+    revision: int = 2  # the first of `pattern.pool_timeout` that sees it
 
 
 def find_open_begins(requests: Requests, entries: Int32, time: int) -> Iterator[int]:
@@ -64,7 +65,10 @@ def list_holdings(requests: Requests, entries: Int32, time: int) -> list[Holding
     kinds = (
         _list_open_spans(requests, rows),
         _list_acquired(requests, rows),
-        (Holding(one.begin, int(requests.start[one.begin]), one.end_ns) for one in inferred),
+        (
+            Holding(one.begin, int(requests.start[one.begin]), one.end_ns, one.find_revision(time))
+            for one in inferred
+        ),
         _list_queries(requests, rows),
         _list_uncommitted(requests, rows),
     )

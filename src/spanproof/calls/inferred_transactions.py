@@ -11,6 +11,7 @@ These are the proofs:
   `EntityManager`, under `TransactionRequiredException`).
 - A repository's method that would commit by itself does not, and so has joined a transaction.
 - A driver's COMMIT follows a lock, directly follows a write, or ends a connection that has written.
+- A write past the ORM, as by Spring's `JdbcClient`, is on the connection that the ORM then commits.
 """
 
 from __future__ import annotations
@@ -135,8 +136,10 @@ def _follow(
 ) -> Iterator[Transaction]:
     """Yield the transactions of one thread of a request, given its marks in their order."""
     pending: list[tuple[int, _Mark, Act]] = []
+    spelled, n_taken = requests.attributes.spellings.role, 0
     columns = rows.tolist(), times.tolist(), map(_Mark, marks.tolist()), map(Act, roles.tolist())
     for row, time, mark, role in zip(*columns, strict=True):
+        n_taken += int(spelled[row] == Role.ACQUIRE)
         if mark is _Mark.FAILURE:
             pending.clear()
             continue
@@ -148,13 +151,18 @@ def _follow(
         while cut and method[pending[cut - 1][0]] == method[row]:
             cut -= 1
         own, pending = pending[cut:], pending[:cut]
-        if own := own[_find_first_proof(requests, own, row, mark) :]:
+        first = _find_first_proof(requests, own, row, mark)
+        proven_ns = int(requests.start[own[first][0]]) if first < len(own) else time
+        if mark is _Mark.ORM_END:
+            first = min([first, *_list_joined_writes(own, n_taken)])
+        if own := own[first:]:
             yield Transaction(
                 begin=own[0][0],
                 end=row,
                 end_ns=int(requests.start[row]) if mark is _Mark.ORM_END else time,
                 commits=role is Act.COMMIT and not requests.attributes.failed[row],
                 is_inferred=True,
+                joined_until_ns=proven_ns,
                 steps=[(step, access) for step, _mark, access in own if access],
             )
 
@@ -184,6 +192,27 @@ def _list_driver_proofs(
     for at, (_row, _mark, role) in enumerate(before[since:], since):
         is_last = at == len(before) - 1
         if role is Act.LOCK or (role is Act.WRITE and (is_same_connection or is_last)):
+            yield at
+
+
+def _list_joined_writes(before: list[tuple[int, _Mark, Act]], n_taken: int) -> Iterator[int]:
+    """Yield the places of the writes that an ORM's commit ends. The thread has had `n_taken`.
+
+    Outside a transaction, each such write takes a connection of its own, and so does a transaction
+    that begins later, unless the ORM has kept one (Spring's `DataSourceUtils.getConnection` and
+    `JpaTransactionManager.doBegin`).
+    """
+    if not n_taken:
+        return  # connections are not recorded
+    taken = [at for at, (_row, mark, _role) in enumerate(before) if mark is _Mark.ACQUIRE]
+    if len(taken) > 1:
+        return  # the ORM may commit either
+    has_no_other = not taken or n_taken == 1
+    since = taken[0] if taken else 0
+    for at, (_row, _mark, role) in enumerate(before[since:], since):
+        # If the ORM had kept another one, the transaction after the last statement would be empty.
+        is_last = at == len(before) - 1
+        if role in (Act.WRITE, Act.LOCK) and (has_no_other or is_last):
             yield at
 
 

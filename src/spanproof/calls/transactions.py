@@ -72,7 +72,8 @@ class Transaction:
     Statements outside any recorded transaction make one without a `begin`. `steps` has those that
     write, lock or fail, in their order. `undone` has the ROLLBACK TO of those that have one.
     `is_mixed` says that it may have the statements of several connections. `end_ns` is the time at
-    which it begins to end. For `is_inferred` and `saves`, see inferred_transactions.py.
+    which it begins to end. For `is_inferred` and `saves`, see inferred_transactions.py. Until
+    `joined_until_ns`, only a write that has joined an ORM's transaction shows that it is open.
     """
 
     begin: int = -1
@@ -81,6 +82,7 @@ class Transaction:
     commits: bool = False
     is_mixed: bool = False
     is_inferred: bool = False
+    joined_until_ns: int = 0
     saves: list[int] = field(default_factory=list)
     steps: list[tuple[int, Act]] = field(default_factory=list)
     undone: dict[int, int] = field(default_factory=dict)
@@ -89,6 +91,12 @@ class Transaction:
     def writes(self) -> list[int]:
         """Those that succeeded, and were not rolled back to a savepoint."""
         return [row for row, role in self.steps if role is Act.WRITE and row not in self.undone]
+
+    def find_revision(self, time_ns: int) -> int:
+        """The first revision of the rules that knows this transaction to be open at that time."""
+        if not self.is_inferred:
+            return 1
+        return 3 if time_ns < self.joined_until_ns else 2
 
 
 def find_control(requests: Requests, rows: Int32) -> Integers:

@@ -351,10 +351,12 @@ REVISIONS: Final = {
     #    collation of `lower(column)`, and a join from a partition.
     "pattern.missing_index": 4,
     "pattern.duplicate_query": 4,  # 2: prepared statements. 3: those spellings. 4: Brave's.
-    # Transactions without a BEGIN, and writes that an ORM delays.
-    **dict.fromkeys(("pattern.call_in_transaction", "pattern.sent_before_commit"), 2),
-    # Wrapped errors, failed waits, exceptions without a status, and holders without a BEGIN.
-    "pattern.pool_timeout": 2,
+    # 2: transactions without a BEGIN, and writes that an ORM delays.
+    # 3: JDBC in an ORM's transaction.
+    **dict.fromkeys(("pattern.call_in_transaction", "pattern.sent_before_commit"), 3),
+    # 2: wrapped errors, failed waits, exceptions without a status, and holders without a BEGIN.
+    # 3: transactions that never end, and JDBC in an ORM's transaction.
+    "pattern.pool_timeout": 3,
     # Races that were taken for a worse one: in the same function, or through the same helper.
     # Also races through outside calls, jobs, keys and new pairs, and guards with right rows.
     "replay.harmless": 2,
@@ -378,6 +380,7 @@ REVISIONS: Final = {
     **dict.fromkeys(("race.schedulable", "race.sync_preserving", "race.predictable"), 2),
     **dict.fromkeys(("race.happens_before", "race.lockset"), 2),
     "consistency.session": 2,  # a session that reads its own overwritten write
+    "convention.unknown_service": 2,  # spans without any name
     "convention.credentials": 2,  # in statements and their parameters
     "raft.no_leader": 2,  # a few elections within moments, which are not endless
 }

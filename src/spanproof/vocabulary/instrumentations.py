@@ -92,6 +92,7 @@ class Instrumentation(NamedTuple):
     shows_rows      a query has a span of the role ROWS, or its own, only once its rows are closed
     without_rows    a pattern for the names of the spans whose statement has no rows to close
     hides_begin     it records the end of a transaction, but may not record its BEGIN
+    records_ends    it records COMMIT and ROLLBACK like BEGIN, and nothing rolls back by itself
     needs_transaction  it writes, locks and saves only within a transaction
     transactional   a pattern for the methods that begin a transaction unless one is open
     statements      a pattern that finds the library's statements, whoever recorded them
@@ -114,6 +115,7 @@ class Instrumentation(NamedTuple):
     shows_rows: bool = False
     without_rows: str = ""
     hides_begin: bool = False
+    records_ends: bool = False
     needs_transaction: bool = False
     transactional: str = ""
     statements: str = ""
@@ -257,6 +259,7 @@ INSTRUMENTATIONS: Final = (
             Role.ACQUIRE: r"pool\.acquire",
         },
         marks={Role.PREPARE: ("pgx.prepare_stmt.name",)},
+        records_ends=True,  # pgx sends them as statements (jackc/pgx, tx.go)
         shows_rows=True,
     ),
     Instrumentation(

@@ -95,6 +95,19 @@ def test_a_write_on_another_connection_is_not_in_the_transaction():
         ("send persist commit( W )", False),
         ("method( persist commit( W ) ) send commit", False),
         ("BEGIN persist COMMIT BEGIN send W COMMIT", False),
+        # Plain JDBC under an ORM's transaction manager
+        ("acquire W send commit( COMMIT COMMIT )", True),
+        ("acquire:200 W send W commit", True),
+        ("acquire query( R ) commit W send R commit", True),
+        ("acquire query( R ) commit acquire W send commit", True),
+        ("acquire W commit( COMMIT COMMIT ) send", False),
+        ("acquire W send", False),
+        ("acquire R send commit", False),
+        ("W send commit", False),
+        ("acquire W send acquire W commit( COMMIT COMMIT )", False),
+        ("acquire query( R ) acquire W send commit", False),
+        ("acquire query( R ) commit acquire W send query( R ) commit", False),
+        ("acquire W send method( query( R ) commit )", False),
     ],
 )
 def test_a_message_is_early_after_a_write_or_a_delayed_save(steps, is_found):
@@ -105,6 +118,9 @@ def test_a_message_is_early_after_a_write_or_a_delayed_save(steps, is_found):
 def test_an_older_baseline_excuses_only_an_inferred_transaction(code, step):
     assert play(code, f"query( W ) {step} commit").find().impact.revision == 2
     assert play(code, f"BEGIN W {step} COMMIT").find().impact.revision == 1
+    assert play(code, f"acquire W {step} commit").find().impact.revision == 3
+    assert play(code, f"acquire W {step} commit( W )").find().impact.revision == 3
+    assert play(code, f"acquire W query( W ) {step} commit").find().impact.revision == 2
 
 
 def test_advice_names_spring_only_if_the_request_shows_it():

@@ -26,6 +26,7 @@ from spanproof.calls.holdings import find_open_begins, find_waiting, list_holdin
 from spanproof.calls.operation import Operation
 from spanproof.calls.requests import Requests
 from spanproof.calls.routes import name_requests
+from spanproof.calls.unended_transactions import Sign, are_leaked, find_unended
 from spanproof.findings import ROWS_MAX
 from spanproof.findings.frames import parse_place
 from spanproof.recording import Recording
@@ -36,6 +37,7 @@ from spanproof.vocabulary.thresholds import MS
 
 HOLDERS_MAX: Final = 5
 _MOMENTS_MAX: Final = 3  # of a service; each takes a pass
+_OF_ENDED: Final = ("rows", "unended")  # the signs of requests that have ended
 _SILENCE_NS: Final = 500 * MS  # for which a victim without a span for its wait has waited
 
 
@@ -64,22 +66,29 @@ class _Held(NamedTuple):
     position: int
     known_by: str
     asks_again: bool = False
-    is_added: bool = False  # by our extension of Java's agent
+    revision: int = 2  # the first of the rule that sees it
+    library: str = ""  # the scope of its span
 
 
 class _Survey(NamedTuple):
-    """`doubtful` ones count only if their service and route is in `querying`."""
+    """`doubtful` ones count only if their service and route is in `querying`.
+
+    `unended` transactions count only if the `signs` of their service say that they have leaked.
+    """
 
     held: list[_Held]
     doubtful: list[_Held]
     querying: set[tuple[str, str]]
     served: set[str]  # the services in which a query began after their victim had begun to wait
     served_meanwhile: set[str]  # and those in which one began in the second half of that wait
+    unended: tuple[_Held, ...] = ()
+    signs: frozenset[tuple[str, Sign, str]] = frozenset()
 
     def plus(self, other: _Survey) -> _Survey:
         held, doubtful = self.held + other.held, self.doubtful + other.doubtful
         served = self.served | other.served, self.served_meanwhile | other.served_meanwhile
-        return _Survey(held, doubtful, self.querying | other.querying, *served)
+        unended, signs = self.unended + other.unended, self.signs | other.signs
+        return _Survey(held, doubtful, self.querying | other.querying, *served, unended, signs)
 
 
 def search_holders() -> Steps[tuple[Tally, dict[str, int]]]:
@@ -102,7 +111,7 @@ def search_holders() -> Steps[tuple[Tally, dict[str, int]]]:
             if not n_earlier:
                 found[name] = total
             elif name not in found:
-                found[name] = total._replace(revision=2)
+                found[name] = total._replace(revision=max(total.revision, 2))
             elif name_holding(total) != name_holding(found[name]):
                 found[name] = total._replace(revision=found[name].revision)
         victims = {name: one for name, one in victims.items() if _is_later(one, moments[name[0]])}
@@ -122,8 +131,26 @@ def _find_holders(
     every = survey.held + [one for one in survey.doubtful if one[:2] in survey.querying]
     for name, total in victims.items():
         own = [one for one in every if one.service == name[0]]
+        if not moments[name[0]].is_silent:
+            own += _list_leaked(name[0], own, survey)
         if own and (not moments[name[0]].is_silent or _is_starved(own, survey)):
             yield name, _add_holders(total, own)
+
+
+def _list_leaked(service: str, held: list[_Held], survey: _Survey) -> list[_Held]:
+    unended = [one for one in survey.unended if one.service == service]
+    routes = Counter((one.request, one.library) for one in unended)
+    # A request of such a route that still runs is on its way to leak too.
+    leaking = {route for route, _library in routes}
+    n_others = sum(one.request not in leaking for one in held)
+
+    def is_leaking(route: str, library: str) -> bool:
+        about = {sign: route if sign is Sign.ROUTE_ENDS else library for sign in Sign}
+        signs = {sign for sign in Sign if (service, sign, about[sign]) in survey.signs}
+        return are_leaked(routes[route, library], n_others, signs)
+
+    leaked = {key for key in routes if is_leaking(*key)}
+    return [one for one in unended if (one.request, one.library) in leaked]
 
 
 def _is_later(victim: Total, surveyed: _Moment) -> bool:
@@ -228,6 +255,7 @@ def _survey(moments: dict[str, _Moment], leaking: frozenset[int], part: Recordin
     for service, moment in moments.items():
         own = entries[processes == moment.process]
         found.held.extend(_list_held(requests, service, moment, own))
+        found = found.plus(_survey_unended(part, service, moment, own))
         if unclosed_rows.shows_rows(requests):
             is_own = mask_of(own, len(requests))[requests.entry]
             found = found.plus(_survey_rows(requests, service, moment, is_own, leaking))
@@ -240,19 +268,42 @@ def _list_held(requests: Requests, service: str, moment: _Moment, own: Int32) ->
 
     running = find_running(moment.begins_at)
     begins = [*find_open_begins(requests, running, moment.begins_at)] if running.size else []
-    held = [(row, moment.begins_at - int(requests.start[row]), "transactions") for row in begins]
+    is_added = requests.attributes.are_of_extension(np.array(begins, np.int32)).tolist()
+    held = [
+        (row, moment.begins_at - int(requests.start[row]), "transactions", 2 if added else 1)
+        for row, added in zip(begins, is_added, strict=True)
+    ]
     others = np.setdiff1d(find_running(moment.time), requests.entry[begins]).astype(np.int32)
     signs = dict.fromkeys(unclosed_rows.list_expired(requests).tolist(), "open rows")
     held += (
-        (one.row, min(one.until, moment.until) - one.since, signs.get(one.row, "connections"))
+        (
+            one.row,
+            min(one.until, moment.until) - one.since,
+            signs.get(one.row, "connections"),
+            one.revision,
+        )
         for one in list_holdings(requests, others, moment.time)
         # One that is returned soon is not why the victim waits for so long.
         if 2 * (one.until - one.since) >= moment.until - moment.since
     )
     is_waiting = find_waiting(requests, moment.time) | (requests.positions == moment.request)
-    for row, age, known_by in held:
+    for row, age, known_by, revision in held:
         one_held = _describe_held(requests, service, row, age, known_by)
-        yield one_held._replace(asks_again=bool(is_waiting[requests.entry[row]]))
+        yield one_held._replace(asks_again=bool(is_waiting[requests.entry[row]]), revision=revision)
+
+
+def _survey_unended(part: Recording, service: str, moment: _Moment, own: Int32) -> _Survey:
+    requests = part.requests
+    begins, signs = find_unended(requests, own, moment.time, moment.until)
+    rows = np.array([] if part.left_out else begins, np.int32)  # their ends may be left out
+    unended = (
+        _describe_held(requests, service, row, moment.until - int(requests.start[row]), "unended")
+        for row in rows[~part.find_cut(rows)].tolist()
+    )
+    return _Survey([], [], set(), set(), set())._replace(
+        unended=tuple(one._replace(revision=3) for one in unended),
+        signs=frozenset((service, *sign) for sign in signs),
+    )
 
 
 def _survey_rows(
@@ -283,13 +334,13 @@ def _describe_held(requests: Requests, service: str, row: int, age: int, known_b
     span = Operation(requests, row)
     position = int(requests.positions[span.entry])
     held = _Held(service, span.request, str(span.source or ""), age, position, known_by)
-    return held._replace(is_added=bool(requests.attributes.are_of_extension(np.array([row]))[0]))
+    return held._replace(library=requests.attributes.library.at(row))
 
 
 def _add_holders(total: Total, held: list[_Held]) -> Total:
     groups: dict[tuple[str, str, bool], list[_Held]] = {}
     for one in sorted(held):
-        groups.setdefault((one.request, one.place, one.known_by == "rows"), []).append(one)
+        groups.setdefault((one.request, one.place, one.known_by in _OF_ENDED), []).append(one)
     ranked = sorted(groups.values(), key=lambda own: -sum(one.age for one in own))
     holders: list[dict[str, Any]] = [
         {
@@ -297,7 +348,7 @@ def _add_holders(total: Total, held: list[_Held]) -> Total:
             "at": own[0].place,
             "n": len(own),
             "held_ns": max(one.age for one in own),
-            "ended": own[0].known_by == "rows",
+            "ended": own[0].known_by in _OF_ENDED,
         }
         for own in ranked[:HOLDERS_MAX]
     ]
@@ -315,5 +366,5 @@ def _add_holders(total: Total, held: list[_Held]) -> Total:
         facts=facts,
         source=parse_place(holders[0]["at"]),
     )
-    has_begin = any(one.known_by == "transactions" and not one.is_added for one in held)
-    return total._replace(worst=worst, revision=total.revision if has_begin else 2)
+    revision = max(total.revision, min(one.revision for one in held))
+    return total._replace(worst=worst, revision=revision)

@@ -38,6 +38,7 @@ _EVIDENCE: Final = {
     "transactions": "These are the open transactions; other holders are not recorded.",
     "connections": "These are the holders that the spans show; others are not recorded.",
     "rows": "The rows of its queries were never closed: the spans that end with them are missing.",
+    "unended": "Its transactions have a BEGIN, but neither a COMMIT nor a ROLLBACK.",
     "open rows": "The rows of its queries stay open until the request ends.",
 }
 
@@ -68,7 +69,14 @@ def _describe_holder(holder: dict[str, Any]) -> str:
     return f"{holder['request'] or 'code outside requests'} holds {connections}"
 
 
-def _advise(facts: dict[str, Any]) -> str:
+def _advise(facts: dict[str, Any], language: str) -> str:
+    if facts["known_by"] == "unended":
+        means = (
+            "put `defer tx.Rollback(ctx)` after Begin"
+            if language == "go"
+            else "roll back in a `finally` block unless it has committed"
+        )
+        return f"end the transaction on every path: {means}"
     if facts["known_by"] in ("rows", "open rows"):
         return "close the rows on every path: put `defer rows.Close()` after each query"
     if facts["holders"][0]["ended"]:
@@ -103,7 +111,7 @@ def _describe(total: Total) -> Finding:
         f"{holding}, so {facts['operation']} gets none ({plural(total.n_cases, 'request')})",
         {"holder": first["request"], "requests": total.n_cases},
         details=tuple(details),
-        advice=_advise(facts),
+        advice=_advise(facts, total.language),
         frames=label_place(first["at"], "takes the connections that are held"),
     )
     operations = [

@@ -228,8 +228,9 @@ def _search_request(
             if not use.is_early(row, own):
                 continue
         is_added = bool(requests.attributes.are_of_extension(np.array([own.begin]))[0])
-        is_new = own.is_inferred or write in own.saves or is_added
-        yield _Case(row, write, own.end, own.end_ns, 1 + is_new)
+        revision = 2 if write in own.saves or is_added else 1
+        revision = max(revision, own.find_revision(int(start[write])))
+        yield _Case(row, write, own.end, own.end_ns, revision)
 
 
 class _CacheUse:
