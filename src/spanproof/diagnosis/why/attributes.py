@@ -32,7 +32,7 @@ _GOOD_MIN: Final = 5
 _TRIVIAL: Final = re.compile(
     r"status|^error|^exception\.|^otel\.|^thread\.|^code\.|^db\.|^rpc\.|^url\.|^spanproof\.|"
     r"^http\.(?!request\.header|user_agent|client_ip)|^asgi\.|resend|retry|^service\.name$|^telemetry\.|port$|^process\.(?!runtime)"
-    r"|\.message\.delivery_(?:count|attempt)$"
+    r"|\.message\.delivery_(?:count|attempt)$|^response_flags$"
 )
 RELEASE: Final = re.compile(r"version|revision|release|image\.tag")
 _ADDRESSES: Final = (*PATH, *URL, "url.query")
