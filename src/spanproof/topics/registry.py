@@ -359,9 +359,9 @@ REVISIONS: Final = {
     "pattern.pool_timeout": 3,
     # Races that were taken for a worse one: in the same function, or through the same helper.
     # Also races through outside calls, jobs, keys and new pairs, and guards with right rows.
-    "replay.harmless": 2,
-    **dict.fromkeys(("replay.lasting_damage", "replay.guard_passed_twice", "replay.deadlock"), 2),
-    **dict.fromkeys(("replay.overwritten_column", "replay.wrong_rows", "replay.server_error"), 2),
+    "replay.harmless": 3,
+    **dict.fromkeys(("replay.lasting_damage", "replay.guard_passed_twice", "replay.deadlock"), 3),
+    **dict.fromkeys(("replay.overwritten_column", "replay.wrong_rows", "replay.server_error"), 3),
     "skew.explained": 2,  # children that start slightly early
     # 2: a consumer that has stopped. 3: a work queue with a name of replies, the conventions 1.45
     #    and Temporal's Nexus operations.

@@ -305,3 +305,26 @@ def test_a_code_in_a_cache_that_is_used_twice(opens_session):
     assert proof.code == GUARD_PASSED_TWICE
     assert "GETDEL" in proof.advice
     assert "123456" not in repr(proof)
+
+
+def test_a_race_that_earlier_replays_missed_has_a_later_revision():
+    def find_revision(effect="mail"):
+        def count(db):
+            kayak = db.get("kayak")
+            db.write_key("seen", "1")
+            db.send(effect)
+            kayak.free -= 1
+            kayak.save()
+
+        race = stage({"kayak": {"free": 5}}, count)
+        return prove(race).revision, race
+
+    revision, race = find_revision()
+    assert revision < 3
+    assert find_revision("PostgreSQL NOTIFY")[0] == 3
+    for change in ({"takes_lock": True}, {"verb": "SADD+SET"}):
+        steps = tuple(
+            step._replace(**change) if step.system == CACHE or "takes_lock" in change else step
+            for step in race.run.steps
+        )
+        assert prove(race._replace(run=race.run._replace(steps=steps))).revision == 3

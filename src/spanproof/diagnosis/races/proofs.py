@@ -38,15 +38,18 @@ from spanproof.findings.printable import printable
 from spanproof.findings.replays import Proof, Row
 from spanproof.probe.races.indexes import Trial
 from spanproof.probe.races.model import (
+    CACHE,
     DJANGO,
     HTTP,
     NAMES,
+    NOTIFICATION,
     Frame,
     Race,
     Step,
 )
 from spanproof.probe.races.serving.messages import Failure, Visit
 
+_WITH_HIDDEN_KEYS: Final = r"\+|MSET|EVAL|FCALL|ENQUEUE|FETCH"  # a pipeline, a script, RQ's job
 _ADDING: Final = r'(?i)\bSET "?(\w+)"? ?= ?[^,]*\b\1"? [+-] '  # the database computes the new value
 _UNWATCHED: Final = (
     "Note: dev notices edits only in the folder where you started it. To confirm a fix of this "
@@ -122,7 +125,7 @@ def write_proof(
         former_key=former_key if former_key != key else "",
         n_hidden=n_hidden,
         steps=_list_rows(all_steps, cause, lines),
-        revision=2 if _is_beyond_release(diagnosis, visits) else 1,
+        revision=_find_revision(diagnosis, visits),
     )
 
 
@@ -161,6 +164,20 @@ def _diagnose(race: Race, lasting: Failure | None, visits: tuple[Visit, Visit]) 
         cause = cause._replace(columns=tuple(columns))
     code = rank(whole, cause, visits, does_last=bool(lasting))
     return _Diagnosis(shown, cause, code, lasting, former_cause)
+
+
+def _find_revision(diagnosis: _Diagnosis, visits: tuple[Visit, Visit]) -> int:
+    """Return the first revision of the rule that is sure to find it."""
+    run = diagnosis.race.run
+    resumed = run.list_steps(run.schedule.first)[run.schedule.pause or 0 :]
+    if resumed and resumed[0].takes_lock:  # the pause has kept that lock
+        return 3
+    if NOTIFICATION in run.outcome.effects:
+        return 3
+    commands = (step for step in run.steps if step.system == CACHE)
+    if any(len(step.tables) > 1 or re.search(_WITH_HIDDEN_KEYS, step.verb) for step in commands):
+        return 3
+    return 2 if _is_beyond_release(diagnosis, visits) else 1
 
 
 def _is_beyond_release(diagnosis: _Diagnosis, visits: tuple[Visit, Visit]) -> bool:

@@ -22,6 +22,7 @@ BUSY, NOT_SERIALIZABLE = "database is locked", "serialization failure"
 RESPONSE, RESULT, EXCEPTION = "response", "result", "exception"
 RETRY, SKIP = "retry", "skip"  # only a job ends so
 
+NOTIFICATION: Final = "PostgreSQL NOTIFY"  # an effect
 CACHE_KEY, CACHE_VALUE = "key of the cache", "value"  # the columns of a key's `Change`
 
 Value = Optional[str]

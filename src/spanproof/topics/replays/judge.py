@@ -103,13 +103,13 @@ def _list_gaps(skipped: dict[tuple[str, Extent], dict[str, None]]) -> Iterator[s
 
 
 def _find_revision(found: _Found, worse: list[_Found]) -> int:
-    """Return 2 also if release 0.3.0 may have taken it for one of these, by its key or its read."""
+    """It is at least 2 if release 0.3.0 may have taken it for one of these, by its key or read."""
     has_funnel = any(row.inner for row in found.proof.schedule) or found.proof.former_key
     is_merged = (
         one.subject == found.subject or (has_funnel and one.proof.routes == found.proof.routes)
         for one in worse
     )
-    return 2 if any(is_merged) else found.proof.revision
+    return max(found.proof.revision, 2 if any(is_merged) else 1)
 
 
 def _describe(proof: Proof, service: str, position: int, revision: int) -> Finding:

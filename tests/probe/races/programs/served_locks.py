@@ -19,16 +19,17 @@ statsd.connect(("127.0.0.1", int(os.environ["STATSD"])))
 def note_flags():
     """A fork of this process completes each race."""
     [serving] = (name for name in sys.modules if name.endswith(".races.serving"))
-    racing = import_module(f"{serving}.racing")
-    complete = racing._complete
+    telling = import_module(f"{serving}.telling")
+    note_lazy_lock = telling.note_lazy_lock
 
-    def note(stage, job, race):
-        race = complete(stage, job, race)
+    def note(stage, race, **options):
+        race = note_lazy_lock(stage, race, **options)
+        paths = (function.args[0].path for function in stage.functions.values())
         with Path("flags").open("a") as file:
-            print(job.first.path, job.second.path, race.is_locked_in_memory, file=file)
+            print(*paths, race.is_locked_in_memory, file=file)
         return race
 
-    racing._complete = note
+    telling.note_lazy_lock = note
 
 
 @api.get("/process")

@@ -14,8 +14,8 @@ from weakref import WeakKeyDictionary
 
 from ..copies.postgres_reach import does_notify
 from ..gate import Gate
+from ..model import NOTIFICATION
 
-NOTIFICATION: Final = "PostgreSQL NOTIFY"
 _FAILURE: Final = "a failed statement"  # the commit after one is a rollback
 _SAVEPOINT: Final = re.compile(r"(?i)\s*(ROLLBACK TO )?SAVEPOINT (\S+)")
 

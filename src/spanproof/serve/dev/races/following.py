@@ -166,7 +166,7 @@ class Follower:
         shown = []
         for race, lasting in result.races:
             proof = write_proof(race, lasting, task.visits, task.n_before, self._changed)
-            proof = replace(proof, revision=2) if task.is_new_pair else proof
+            proof = replace(proof, revision=max(proof.revision, 2)) if task.is_new_pair else proof
             shown.append(_Proven(proof, race, lasting, task, footprint, data, task.host.version))
         return shown
 
