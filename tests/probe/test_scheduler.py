@@ -141,6 +141,12 @@ def test_node_splits_a_period_alike(tmp_path):
 
 
 @pytest.mark.integration
+def test_a_wait_of_node_for_the_probe_s_own_timer_delays_nothing(tmp_path):
+    calls = [[3, 5000, 3000, 99], [2, 5000, 3000, 99], [3, 5000, 3000, 100]]
+    assert run_node("scheduler.cjs", "isIdle", calls, tmp_path) == [True, False, False]
+
+
+@pytest.mark.integration
 def test_node_blocks_for_a_child_by_its_own_time(tmp_path):
     cases = {
         (150, 0, 2000, 500): [150],  # it ran

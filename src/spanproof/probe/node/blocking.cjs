@@ -108,15 +108,15 @@ function judgeSamples() {
   }
 }
 
-const noteTurn = guarded("watching the event loop", () => {
+const noteTurn = guarded("watching the event loop", (isTick) => {
   if (samples.length > 0) judgeSamples();
   last = readClocks();
-  reading = readThread(last.ticks);
+  reading = readThread(last.ticks, isTick);
   Atomics.add(shared, TURNS, 1);
 });
 
 function tick() {
-  noteTurn();
+  noteTurn(true);
   if (Atomics.load(shared, N_REQUESTS) === 0) timer = clearInterval(timer);
 }
 

@@ -16,12 +16,15 @@ const SLICE = 3e6; // about as long as a thread runs when its turn comes
 const LONG_WAIT = 50e6; // a shorter one may be chance
 const [NOTABLE, NOTABLE_SHARE] = [5e6, 0.1];
 const MARGIN = 2; // the load is that of one moment, and is not spread evenly over the processors
-const TICK = 1e7; // the unit of the times in /proc/self/stat
+const JIFFY = 1e7; // the unit of the times in /proc/self/stat
+const FIRST_TICKS = 2; // in which a quick call may still connect and send
+const IDLE_SHARE = 0.05; // of the time, which the probe's timer and watchdog do not reach
 
 const readUsage = (process.threadCpuUsage ?? process.cpuUsage).bind(process);
 const readProcessUsage = process.cpuUsage.bind(process);
 const buffer = Buffer.alloc(256);
-let last = { ticks: 0n, running: 0, waiting: 0, helping: 0 };
+let last = { ticks: 0n, running: 0, waiting: 0, helping: 0, counted: 0, all: 0 };
+let nTicks = 0;
 let load = { ticks: -LONG_PERIOD, value: 0 };
 let dueAt = 0n; // the next reading
 let delayedUntil = 0n;
@@ -50,18 +53,30 @@ function readRunning(read = readUsage) {
 function readChildren() {
   const fields = readFields("/proc/self/stat");
   const name = fields.findLastIndex((field) => field.endsWith(")")); // which is field 2
-  return (Number(fields[name + 14]) + Number(fields[name + 15]) || 0) * TICK;
+  return (Number(fields[name + 14]) + Number(fields[name + 15]) || 0) * JIFFY;
+}
+
+/**
+ * Whether a wait for a processor delayed nothing, since only the probe's timer woke the thread.
+ * That has fired `nTicks` times since a span began or ended. `running` is of the whole process.
+ */
+function isIdle(nTicks, elapsed, waited, running) {
+  return nTicks > FIRST_TICKS && running < IDLE_SHARE * (elapsed - waited);
 }
 
 /** A recent reading of this thread. Node's file functions are slow, so they are used sparingly. */
-function readThread(ticks) {
+function readThread(ticks, isTick = false) {
+  nTicks = isTick ? nTicks + 1 : 0;
   if (ticks >= dueAt) {
     const all = readRunning(readProcessUsage); // first, since it brings the next count up to date
-    const [own = 0, waiting = last.waiting] = readFields("/proc/thread-self/schedstat").map(Number);
-    if (dueAt && waiting - last.waiting >= DELAYED) delayedUntil = ticks + DELAYED_FOR;
+    const [own = 0, counted = last.counted] = readFields("/proc/thread-self/schedstat").map(Number);
+    const waited = counted - last.counted;
+    const lost = isIdle(nTicks, Number(ticks - last.ticks), waited, all - last.all) ? 0 : waited;
+    if (dueAt && waited >= DELAYED) delayedUntil = ticks + DELAYED_FOR;
     dueAt = ticks + (ticks < delayedUntil ? PERIOD : LONG_PERIOD);
     const running = own || readRunning(); // in older releases, the latter is that of all threads
-    last = { ticks, running, waiting, helping: all - own + readChildren() };
+    const helping = all - own + readChildren();
+    last = { ticks, running, waiting: last.waiting + lost, helping, counted, all };
   }
   return last;
 }
@@ -110,6 +125,7 @@ module.exports = {
   PERIOD,
   compareReadings,
   describeDelay,
+  isIdle,
   measureDelay,
   readRunning,
   readThread,
