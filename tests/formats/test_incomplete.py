@@ -173,6 +173,10 @@ def test_an_unknown_key_is_named_and_a_misspelt_one_is_unknown():
     )
     assert report.verdict is spanproof.Verdict.HOLDS
     assert "1 unknown key not interpreted: colour (2)" in report.text()
+    typed = whole.replace('"kind"', '"type": "http.server", "kind"')  # of OTLP 1.12
+    assert "unknown key" not in spanproof.check(typed.encode()).text()
+    typed = whole.replace('"spans"', '"type": "http.server", "spans"')
+    assert "1 unknown key not interpreted: type" in spanproof.check(typed.encode()).text()
     report = spanproof.check(
         whole.replace("parentSpanId", "parentSpanID").encode(), fail_on="never"
     )

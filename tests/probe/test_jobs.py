@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import sys
 
 import pytest
 from tests.support.dev_runs import DEV
@@ -123,6 +124,17 @@ def test_a_queue_without_a_hook_is_named_and_its_worker_cannot_pass(dev, python,
     done, _found = dev(python, "-c", HUEY, *["work"] * works)
     assert done.stderr.count("huey is loaded, but its jobs are not traced") == 1
     assert (done.returncode, "a worker of huey runs" in done.stderr) == (3 * works, works)
+
+
+@pytest.mark.parametrize("module", ["tasks", "db"])
+def test_the_tasks_of_django_6_are_named(dev, tmp_path, module):
+    """The locked Django has no such module, so an empty package stands in for it."""
+    (package := tmp_path / "libraries/django" / module).mkdir(parents=True)
+    for folder in (package, package.parent):
+        (folder / "__init__.py").touch()
+    program = f"import sys; sys.path.insert(0, {str(package.parents[1])!r}); import django.{module}"
+    done, _found = dev(sys.executable, "-c", program)
+    assert ("django.tasks is loaded, but its jobs" in done.stderr) == (module == "tasks")
 
 
 CELERY = """import celery

@@ -56,10 +56,11 @@ def test_what_may_be_tried_again_is(monkeypatch):
         (503, {"Retry-After": "0"}, b""),
         (429, {"Retry-After": formatdate(0, usegmt=True)}, b""),
         (502, {}, b""),
+        (408, {}, b""),
     ]
     with receiver(*busy) as (url, got), recording(endpoint=url) as recorder:
         record(recorder, "done")
-    assert [request.names for request in got] == [["done"]] * 4
+    assert [request.names for request in got] == [["done"]] * 5
     assert recorder.dropped == 0
 
 

@@ -179,6 +179,7 @@ UNHOOKED_QUEUES = {  # a module: its name for people
     "apscheduler._schedulers": "APScheduler 4",
     "arq": "arq",
     "background_task": "django-background-tasks",
+    "django.tasks": "django.tasks",  # of Django 6, which does not import it by itself
     "django_q": "django-q",
     "django_tasks": "django-tasks",
     "huey": "huey",

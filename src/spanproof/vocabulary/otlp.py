@@ -241,6 +241,9 @@ def around(record: str, group: str, signal: str) -> dict[Message, tuple[Field, .
 # The decoder honours it only in bytes that those readers wrote themselves.
 DIALECT_FIELD: Final = 2**29 - 1
 
+# In development since v1.12 (trace.proto, field 17 of Span). No check uses it, so it is skipped.
+UNREAD_FIELDS: Final = frozenset({(M.SPAN, "type")})
+
 DEPTH_MAX: Final = 100  # nested messages; the official parsers' limit
 FLAG_HAS_IS_REMOTE: Final = 0x100
 FLAG_IS_REMOTE: Final = 0x200

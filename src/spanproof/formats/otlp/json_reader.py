@@ -34,6 +34,7 @@ from spanproof.vocabulary.otlp import (
     DEPTH_MAX,
     DIALECT_FIELD,
     FIELDS,
+    UNREAD_FIELDS,
     WIRE_TYPE,
     Field,
     Message,
@@ -593,6 +594,8 @@ class _Reader:
         *slots, rest = self.state[k.S_UNKNOWN : k.S_WIDTH].reshape(-1, k.U_WIDTH).tolist()
         for slot in (slot for slot in slots if slot[k.U_COUNT]):
             name = self._key_at(slot[k.U_AT])
+            if self.fields is FIELDS and (slot[k.U_KIND], name) in UNREAD_FIELDS:
+                continue
             known = tuple(field.name for field in self.fields.get(slot[k.U_KIND], ()))
             unknown.add(name, meant_by(name, known), slot[k.U_COUNT])
         if rest[k.U_COUNT]:

@@ -5,7 +5,7 @@ never from HTTPS to HTTP, and to another origin without the caller's headers and
 error repeats nothing that a server wrote, which could be a key. Refuses to know what the body
 holds.
 
-Source: OTLP specification 1.11, "OTLP/HTTP"; RFC 9110, sections 15.4 (redirects) and 15.5.
+Source: OTLP specification 1.12, "OTLP/HTTP"; RFC 9110, sections 15.4 (redirects) and 15.5.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from spanproof.runtime.recorder.connection import Answer, Connection, origin
 from spanproof.runtime.recorder.settings import Route, address
 from spanproof.runtime.recorder.sinks import RefusedError
 
-RETRIED: Final = (429, 502, 503, 504)
+RETRIED: Final = (408, 429, 502, 503, 504)
 MOVED: Final = (301, 302, 307, 308)  # not 303, which asks for a GET
 REDIRECTS_MAX: Final = 5
 PAUSE_S, PAUSE_MAX_S = 0.5, 5.0
