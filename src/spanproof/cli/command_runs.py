@@ -46,6 +46,7 @@ def run_and_check(args: argparse.Namespace, receive: Receive) -> int:
     ):
         directory = Path(args.data or Path(temporary, "telemetry"))
         ending, check = receive(directory, Path(temporary), until_end)
+        from spanproof.serve.build_caches import list_kept_caches
         from spanproof.serve.dev import programs  # after the forks of `dev`
 
         args.paths, sentence = [str(directory)], ending.describe(args.command[0])
@@ -53,6 +54,7 @@ def run_and_check(args: argparse.Namespace, receive: Receive) -> int:
         args.failure = sentence if ending.has_failed else ""
         is_unfinished = ending.status and not args.failure and programs.is_suite(args.command)
         args.losses = ["the tests were stopped before their end"] if is_unfinished else []
+        args.losses += list_kept_caches(args.command, Path.cwd())
         try:
             check_status = check()
         except SpanproofError as error:
@@ -76,9 +78,11 @@ def _refuse_wrong_output(args: argparse.Namespace) -> None:
 @contextmanager
 def open_endpoint(server: Server) -> Iterator[tuple[dict[str, str], int]]:
     """Yield the environment in which exporters send to the server, and the port that they use."""
-    from spanproof.serve import shared_port
+    from spanproof.serve import sdk_files, shared_port
     from spanproof.serve.command import point_exporters
 
+    for name in sdk_files.list_diverting(os.environ):
+        complain(f"spanproof: {format_warning(sdk_files.describe_dropped(name))}")
     port = shared_port.SharedPort(server.http_url, server.grpc_url)
     try:
         endpoint = f"http://{shared_port.HOST}:{port.port}"

@@ -106,9 +106,10 @@ def _receive(
     from spanproof.cli.dev_console import Console
     from spanproof.cli.dev_installing import provide_java, provide_packages
     from spanproof.findings.durations import plural
+    from spanproof.serve.build_caches import force_tasks
     from spanproof.serve.command import Ending, run_command
     from spanproof.serve.dev import environment, programs, silence
-    from spanproof.serve.dev.java.launching import adapt_command, add_agent
+    from spanproof.serve.dev.java.launching import add_agent
     from spanproof.serve.dev.keys import share_key
     from spanproof.serve.dev.ownership import claim_folder
     from spanproof.serve.dev.spool import Spool
@@ -157,7 +158,7 @@ def _receive(
             probed |= racing.start(*helpers, until_end, lists_requests=lists_requests)
             receiving.callback(racing.stop)
         until_end.enter_context(protect_report())  # it takes over when the command has ended
-        words = adapt_command(args.command, java)
+        words, probed = force_tasks(args.command, probed, temporary)
         status = run_command(
             words, probed, relays_signals=True, start=command.start, received=received
         )
@@ -321,9 +322,13 @@ def _check(
     from spanproof.serve.dev.closing import is_fixed, list_lines
     from spanproof.serve.dev.silence import explain_silence
     from spanproof.serve.dev.unprobed import REMEDY, names_process
+    from spanproof.serve.sdk_files import list_diversions
 
     args.losses += [f"the server {loss}" for loss in command_runs.list_refusals(status)]
     args.losses += spool.list_losses()
+    if program.is_named or spool.has_agent or not spool.has_probe:  # a probe does not export
+        args.losses += list_diversions(args.command, os.environ)
+    args.losses = [*dict.fromkeys(args.losses)]  # a probe may have seen the same
     if not status.received.accepted.get("traces"):
         lack = explain_silence(program, has_probe=spool.has_probe, has_agent=spool.has_agent)
         reason, remedy, _is_certain = lack
@@ -335,6 +340,8 @@ def _check(
             reason, remedy = "the application had no probe", "let that process keep the probe"
         if args.failure:
             reason, remedy = "the command failed", "check that it runs without `spanproof dev`"
+        reason, remedy = spool.obstacle or (reason, remedy)
+        args.losses = [loss for loss in args.losses if loss != reason]
         args.losses.append(f"no spans arrived: {reason}")
         [output, *others] = read_outputs(args)
         if args.write_baseline or (output.format, output.path, others) == ("text", "-", []):

@@ -227,9 +227,10 @@ def _describe_end(status: Status, directory: Path) -> str:
 
 
 def _receive_from_command(
-    args: argparse.Namespace, directory: Path, _temporary: Path, _until_end: ExitStack
+    args: argparse.Namespace, directory: Path, temporary: Path, _until_end: ExitStack
 ) -> tuple[Ending, Callable[[], int]]:
     from spanproof.cli.terminal import complain
+    from spanproof.serve.build_caches import force_tasks
     from spanproof.serve.command import Ending, run_command
     from spanproof.serve.server import Server
 
@@ -238,24 +239,27 @@ def _receive_from_command(
         Server(chosen, lambda _: None, lambda text: complain(format_warning(text))) as server,
         open_endpoint(server) as (environment, _port),
     ):
-        status = run_command(args.command, environment, received=received)
+        status = run_command(*force_tasks(args.command, environment, temporary), received=received)
     return Ending(status, received), partial(_check_received, args, server.read_status())
 
 
 def _check_received(args: argparse.Namespace, status: Status) -> int:
     """Run `check`. What the server did not store is named in the report, and is no pass."""
     from spanproof.errors import UsageError
+    from spanproof.serve.sdk_files import describe_dropped, list_diversions, list_diverting
 
     accepted, losses = status.received.accepted, list_refusals(status)
+    diversions = list_diversions(args.command, os.environ)
     if not (any(accepted.values()) or args.failure):
         raise UsageError(
             f"{args.command[0]} sent no usable telemetry: the server {' and '.join(losses)}"
             if losses
             else f"{args.command[0]} sent no telemetry, so nothing was checked",
-            "it needs an SDK that exports to OTEL_EXPORTER_OTLP_ENDPOINT and is shut down before "
-            "it exits; for Python, Node or Java without one, use `spanproof dev`",
+            "; ".join([*diversions, *map(describe_dropped, list_diverting(os.environ))])
+            or "it needs an SDK that exports to OTEL_EXPORTER_OTLP_ENDPOINT and is shut down "
+            "before it exits; for Python, Node or Java without one, use `spanproof dev`",
         )
-    args.losses += [f"the server {loss}" for loss in losses]
+    args.losses += [f"the server {loss}" for loss in losses] + diversions
     if not accepted.get("traces"):
         args.losses.append("no span arrived: tracing may be off, or sampling may drop every trace")
     return check.run(args)

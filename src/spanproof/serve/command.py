@@ -23,6 +23,7 @@ from spanproof.errors import UsageError
 from spanproof.findings.printable import printable
 from spanproof.guards.stopwatch import Stopwatch, read_family
 from spanproof.serve.children import KEYBOARD_SIGNALS
+from spanproof.serve.sdk_files import list_diverting
 
 _FOR_OTHER_SERVER: Final = re.compile(
     r"OTEL_EXPORTER_OTLP_((TRACES|METRICS|LOGS)_)?"
@@ -63,6 +64,8 @@ def point_exporters(
 ) -> dict[str, str]:
     """The environment in which every OTLP exporter sends to the endpoint, past any proxy."""
     pointed = {k: v for k, v in environment.items() if not _FOR_OTHER_SERVER.fullmatch(k)}
+    for name in list_diverting(environment):
+        del pointed[name]
     pointed["OTEL_EXPORTER_OTLP_ENDPOINT"] = endpoint
     if token:
         pointed["OTEL_EXPORTER_OTLP_HEADERS"] = "authorization=" + quote(f"Bearer {token}", safe="")

@@ -9,6 +9,7 @@
 //   blocking                      finds the line that blocks the event loop
 //   unseen, sockets               report what no hook records
 //   children, settings            keep the probe in the processes that this one starts
+//   build_caches                  keeps Turborepo and the like from skipping tests unnoticed
 //   official/                     runs OpenTelemetry's instrumentations for further libraries
 
 const fs = require("node:fs");
@@ -36,6 +37,7 @@ function start(script) {
     }
     const isLauncher = MANAGER.test(script) || LAUNCHER.test(script);
     require("./children.cjs").watchChildren(isLauncher);
+    require("./build_caches.cjs").watchBuildTool(script);
     if (isLauncher) return require("node:module").syncBuiltinESMExports();
     // All files are loaded now, since a loader such as tsx would later compile them.
     require("./scripts.cjs").noteMainScript(script);

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Final
 
+from spanproof.serve import sdk_files
 from spanproof.serve.dev.processes import list_servers
 from spanproof.serve.dev.programs import COMPILED, Program
 from spanproof.serve.dev.setups import go, java, rust
@@ -46,6 +47,8 @@ def explain_silence(
     has_agent: bool = False,
     environment: Mapping[str, str] = os.environ,
 ) -> Lack:
+    if not has_probe and sdk_files.list_diversions(program.words, environment):
+        return Lack("the SDK's configuration file does not send them here", sdk_files.REMEDY)
     if not program.may_have_sdk(has_probe=has_probe):
         return _UNUSED if has_probe else _NO_PROBE
     assigned = (word.partition("=") for word in program.words)  # as after `env`
@@ -54,6 +57,8 @@ def explain_silence(
         return lack
     if has_agent:
         return _UNUSED
+    if names := sdk_files.list_diverting(environment):
+        return Lack(f"the SDK may need the file of {names[0]}, which is left out", sdk_files.REMEDY)
     if advice := _ADVICE.get(program.language):
         reason = "the command has no SDK that exports them, or served no request"
         return Lack(reason, f"{advice}; see {_PAGE}")

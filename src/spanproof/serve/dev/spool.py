@@ -13,6 +13,7 @@ Each process appends whole lines to a file `PID-RUN.jsonl`, which it opens anew 
     {"reloads": true}                       this process loads edited code without a restart
     {"unseen": SENTENCE, "library": NAME}   something is not traced; the library is optional
     {"unseen": SENTENCE, "isHookOff": true} likewise, because a hook has failed
+    {"obstacle": SENTENCE, "remedy": TEXT}  likewise, and it is the reason if no span arrives
     {"seen": BY, "library": NAME}           that library is traced after all
     {"remark": SENTENCE}                    worth a warning, but no reason for an unknown verdict
     {"withoutExtension": CAUSE}             a JVM has OpenTelemetry's agent alone
@@ -68,6 +69,8 @@ class _Line(msgspec.Struct, rename="camel"):
     unseen: str = ""
     is_hook_off: bool = False
     seen: str = ""
+    obstacle: str = ""
+    remedy: str = ""
     remark: str = ""
     without_extension: str = ""
     library: str = ""
@@ -105,6 +108,7 @@ class Spool:
         reads_catalogs: bool = False,
     ) -> None:
         self.languages: set[str] = set()  # of the probes that have started
+        self.obstacle: tuple[str, str] | None = None  # with its remedy
         self._folder, self._store, self._warn = folder, store, warn
         self._taken: list[_Taken] = []
         self._numbers, self._pace = count(), Pace()
@@ -242,6 +246,9 @@ class Spool:
             self.languages.add(line.started)
         elif line.seen:
             self._seen |= {line.library} - {""}
+        elif line.obstacle:
+            self.obstacle = line.obstacle, line.remedy
+            self.note_loss(line.obstacle)
         elif line.remark:
             self._remark(line.remark)
         elif line.without_extension:

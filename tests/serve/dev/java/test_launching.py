@@ -9,7 +9,7 @@ import pytest
 
 from spanproof.cli import dev_installing
 from spanproof.serve.dev.java import compiling, fetching
-from spanproof.serve.dev.java.launching import Jars, adapt_command, add_agent
+from spanproof.serve.dev.java.launching import Jars, add_agent
 from spanproof.serve.dev.java.sources import Roots, find_roots
 from spanproof.serve.dev.programs import identify_program
 from spanproof.serve.dev.setups.java import Tracing, find_tracing
@@ -17,7 +17,10 @@ from spanproof.serve.dev.setups.java import Tracing, find_tracing
 BRIDGE = "<artifactId>micrometer-tracing-bridge-otel</artifactId>"
 OWN_AGENT = "-javaagent:/opt/opentelemetry-javaagent.jar"
 OFF = "OTEL_INSTRUMENTATION_SPANPROOF_ENABLED"
-NO_MEMORY = "-Dorg.gradle.daemon=false -Dorg.gradle.configuration-cache=false"
+NO_MEMORY = (
+    "-Dorg.gradle.daemon=false -Dorg.gradle.configuration-cache=false "
+    "-Dorg.gradle.isolated-projects=false -Dorg.gradle.unsafe.isolated-projects=false"
+)
 SOURCE = {"src/main/java/shop/Shop.java": "package shop;"}
 
 
@@ -77,17 +80,6 @@ def test_an_agent_is_known_by_its_name_or_its_contents():
     assert found == {"agent": Tracing.AGENT, "coverage": Tracing.NONE, "absent": Tracing.NONE}
     assert find_tracing(["mvn"], Path.cwd(), {"JAVA_TOOL_OPTIONS": OWN_AGENT}) is Tracing.AGENT
     assert find_tracing(["mvn"], Path.cwd(), {"JAVA_OPTS": OWN_AGENT}) is Tracing.AGENT_OF_BUILD
-
-
-@pytest.mark.parametrize(
-    ("command", "place"),
-    [("./gradlew test", 1), ("env A=b gradle test", 3), ("mvn test", 0), ("make gradle", 0)],
-)
-def test_only_gradle_is_told_to_run_its_tests_again(command, place):
-    words = adapt_command(command.split(), Jars(Path("cache"), Roots([], [])))
-    if place:
-        assert (words.pop(place), Path(words.pop(place)).is_file()) == ("--init-script", True)
-    assert words == command.split() == adapt_command(command.split(), None)
 
 
 class Terminal(io.StringIO):
@@ -197,6 +189,7 @@ def test_the_users_own_settings_stay_and_come_last():
     assert changed["GRADLE_OPTS"] == f"{NO_MEMORY} -Da=b"
     assert (changed["OTEL_BSP_MAX_QUEUE_SIZE"], changed["SPANPROOF_JAVA_SOURCES"]) == ("9", "a\nb")
     assert changed["OTEL_RESOURCE_PROVIDERS_AWS_ENABLED"] == "false"
+    assert changed["OTEL_INSTRUMENTATION_HIBERNATE_ENABLED"] == "true"
     assert changed.keys().isdisjoint({"MAVEN_OPTS", "SPANPROOF_JAVA_TESTS"})
     assert add_agent(own, None) == own
 

@@ -28,18 +28,31 @@ public final class Notices {
     write("unseen", sentence);
   }
 
+  /** The same, and `dev` gives this help if no span arrives. */
+  public static void reportObstacle(String sentence, String remedy) {
+    append(formatField("obstacle", sentence) + "," + formatField("remedy", remedy));
+  }
+
   public static void reportAgentAlone(String cause) {
     write("withoutExtension", cause);
   }
 
   private static void write(String key, String text) {
-    StringBuilder line = new StringBuilder("{\"").append(key).append("\":\"");
+    append(formatField(key, text));
+  }
+
+  private static String formatField(String key, String text) {
+    StringBuilder line = new StringBuilder("\"").append(key).append("\":\"");
     for (char letter : text.toCharArray()) {
       line.append(letter == '"' || letter == '\\' ? "\\" : "").append(letter < ' ' ? ' ' : letter);
     }
+    return line.append('"').toString();
+  }
+
+  private static void append(String fields) {
     File file = new File(System.getenv("SPANPROOF_SPOOL"), FILE);
     try (OutputStream stream = open(file)) {
-      stream.write(line.append("\"}\n").toString().getBytes(StandardCharsets.UTF_8));
+      stream.write(("{" + fields + "}\n").getBytes(StandardCharsets.UTF_8));
     } catch (IOException gone) {
       // `dev` has ended, or the disk is full. Neither is the application's concern.
     }

@@ -9,6 +9,7 @@ import java.io.InputStreamReader;
 import java.lang.instrument.Instrumentation;
 import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.util.Locale;
 import java.util.Properties;
 import java.util.jar.JarFile;
@@ -36,6 +37,7 @@ public final class Starter {
               "org\\.codehaus\\.plexus\\.classworlds\\.", // Maven
               "org\\.apache\\.maven\\.(?!surefire)",
               "org\\.mvndaemon\\.",
+              ".*\\bJvmConfigParser\\b", // of Maven 4
               "org\\.gradle\\.",
               "\\S*GradleWorkerMain (?!'?Gradle Test Executor)", // compilers and linters
               "\\S*(?:MavenWrapperDownloader|JavaProbe)\\b",
@@ -44,6 +46,9 @@ public final class Starter {
               "(?:com\\.sun\\.tools|sun)\\.",
               "jdk\\.(?!compiler/com\\.sun\\.tools\\.javac\\.launcher)", // but for `java Main.java`
               "net\\.bytebuddy\\.agent\\.")); // by which Mockito attaches itself
+
+  private static final Pattern REFERENCE =
+      Pattern.compile("(?m)^[^#\n]*\\$\\{(?:env:)?OTEL_EXPORTER_OTLP_ENDPOINT\\b");
 
   /** Spring Boot's own tracing, and OpenTelemetry's starter. */
   private static final String[] TRACERS = {
@@ -62,6 +67,13 @@ public final class Starter {
     if (!isUnderDev || command.isEmpty() || TOOL.matcher(start).lookingAt()) {
       return;
     }
+    // Maven 4.0.0-rc-6 and rc-7 take a JVM's notice for options (apache/maven, issue 13405).
+    if (command.startsWith("Picked up ")) {
+      Notices.reportObstacle(
+          "this release of Maven 4 cannot read .mvn/jvm.config while JAVA_TOOL_OPTIONS is set",
+          "move that file's options to MAVEN_OPTS and delete it, or use Maven 3");
+      return;
+    }
     try {
       start(instrumentation);
     } catch (Exception | LinkageError error) {
@@ -76,11 +88,13 @@ public final class Starter {
     if (readSetting("otel.javaagent.enabled").equalsIgnoreCase("false")) {
       Notices.remark("a JVM is not traced, since otel.javaagent.enabled is false");
     } else if (own != null) {
+      checkConfigurationFile();
       addExtension(own);
       Notices.reportStart();
     } else if (tracesItself()) {
       Notices.remark("the application has tracing of its own, so it gets no agent and no lines");
     } else if (pinned != null) {
+      checkConfigurationFile();
       addExtension(pinned);
       instrumentation.appendToSystemClassLoaderSearch(new JarFile(pinned, false));
       ClassLoader.getSystemClassLoader()
@@ -90,6 +104,24 @@ public final class Starter {
       Notices.reportStart();
     } else {
       Notices.remark("a JVM has no agent and is not traced; to give it one, add --install");
+    }
+  }
+
+  /** A script or a build may name one. serve/sdk_files.py does the same for the command. */
+  private static void checkConfigurationFile() throws IOException {
+    for (String name : new String[] {"otel.config.file", "otel.experimental.config.file"}) {
+      File file = new File(readProperty(name));
+      if (!file.isFile()) {
+        continue;
+      }
+      String text = new String(Files.readAllBytes(file.toPath()), StandardCharsets.UTF_8);
+      if (REFERENCE.matcher(text).find()) {
+        Notices.reportAgentAlone("the extension does not work with OTEL_CONFIG_FILE");
+      } else {
+        Notices.reportObstacle(
+            "the agent's file (OTEL_CONFIG_FILE or " + name + ") does not send spans here",
+            "remove that setting from what starts the JVM");
+      }
     }
   }
 

@@ -24,11 +24,16 @@ _DEFAULTS: Final = {
     # They would ask the network for the machine's name in a cloud.
     **{f"OTEL_RESOURCE_PROVIDERS_{cloud}_ENABLED": "false" for cloud in ("AWS", "AZURE", "GCP")},
     "OTEL_BSP_MAX_QUEUE_SIZE": "200000",  # beyond 2,048, a long loop would lose spans unnoticed
+    # Its spans show saves and commits. The agent 3.0, and its preview, switch them off by default.
+    "OTEL_INSTRUMENTATION_HIBERNATE_ENABLED": "true",
 }
 # A daemon would keep these variables, and an older one would start the application outside `dev`.
-# The configuration cache would keep them too, for the runs without `dev`.
-_OF_GRADLE: Final = "-Dorg.gradle.daemon=false -Dorg.gradle.configuration-cache=false"
-_RERUN_TESTS: Final = Path(__file__).parents[3] / "probe" / "java" / "rerun-tests.gradle"
+# The configuration cache would keep them too, for the runs without `dev`. Isolated projects, which
+# have two spellings, refuse to start without that cache.
+_OF_GRADLE: Final = " ".join(
+    f"-Dorg.gradle.{name}=false"
+    for name in ("daemon", "configuration-cache", "isolated-projects", "unsafe.isolated-projects")
+)
 _UNTRACED: Final = "-Dotel.javaagent.enabled=false"
 
 
@@ -65,16 +70,6 @@ def choose_need(tracing: Tracing, *, is_extension_off: bool, has_consent: bool) 
     if tracing is Tracing.AGENT_OF_BUILD and has_consent:  # a JVM that has its own still keeps that
         return Need.AGENT
     return Need.NOTHING if is_extension_off else Need.EXTENSION
-
-
-def adapt_command(words: Sequence[str], jars: Jars | None) -> list[str]:
-    """Gradle would skip the tests that are up to date, and so they would pass unchecked."""
-    launchers = (nth for nth, word in enumerate(words) if Path(word).stem in ("gradle", "gradlew"))
-    if not jars or (nth := next(launchers, None)) is None:
-        return [*words]
-    if nth and Path(words[0]).name not in ("env", "sh", "bash"):
-        return [*words]  # it is an argument
-    return [*words[: nth + 1], "--init-script", str(_RERUN_TESTS), *words[nth + 1 :]]
 
 
 def add_agent(environment: Mapping[str, str], jars: Jars | None) -> dict[str, str]:
