@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from spanproof.errors import LimitError, TraceError
+from spanproof.errors import LimitError, TraceError, UsageError
 from spanproof.formats.collector_files import read_lines
 from spanproof.formats.histories.reading import read_histories
 from spanproof.formats.how import How
@@ -20,6 +20,7 @@ from spanproof.guards.reading import read_toml
 from spanproof.guards.text import as_utf8, decode, is_marked
 from spanproof.topics.processes.conformance.streams import Stream
 from spanproof.topics.processes.lts.aut import read_aut
+from spanproof.topics.processes.lts.sources import read_source
 
 NAME = "caf\u00e9 \u0a0a\U0001f600"  # in UTF-16, it has the byte of a line feed and a pair
 SPAN = {"traceId": "a" * 32, "spanId": "b" * 16, "name": NAME}
@@ -112,6 +113,14 @@ def test_settings_are_read_behind_a_mark(encoding, tmp_path):
 
 def test_an_undecodable_byte_in_a_comment_does_no_harm(tmp_path):
     assert read_toml(save(tmp_path, b"# caf\xe9\na = 1"), "") == {"a": 1}
+
+
+def test_a_mistake_in_the_line_of_an_undecodable_byte_names_the_cause(tmp_path):
+    path = save(tmp_path, b'a = 1\nb = "caf\xe9"')
+    with pytest.raises(UsageError, match="save the file as UTF-8"):
+        read_toml(path, "")
+    assert "UTF-8" in read_source(path).error(8, "wrong", "its own").hint
+    assert read_source(path).error(2, "wrong", "its own").hint == "its own"
 
 
 def test_names_that_differ_in_an_undecodable_byte_stay_different(tmp_path):

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final
 from spanproof.errors import LimitError, UsageError
 from spanproof.guards.pipes import open_input
 from spanproof.guards.repeats import repeat_possessively
-from spanproof.guards.text import decode
+from spanproof.guards.text import decode, hint_at_encoding
 
 if TYPE_CHECKING:
     from json import JSONDecodeError
@@ -113,6 +113,7 @@ def parse_toml(path: str, text: str, hint: str) -> dict[str, Any]:
     except tomllib.TOMLDecodeError as error:
         at = re.fullmatch(_AT, str(error))
         line, message = (at[2] or text.count("\n") + 1, at[1]) if at else (1, str(error))
+        hint = hint_at_encoding(text, int(line)) or hint
         raise UsageError(f"{path}:{line}: {message[:1].lower()}{message[1:]}", hint) from None
     except (RecursionError, ValueError):
         raise UsageError(f"{path}: a value is too long or too deeply nested", hint) from None
@@ -128,6 +129,7 @@ def read_json(path: str, hint: str) -> Any:
         return json.loads(text)
     except json.JSONDecodeError as error:
         found = f"not JSON: {describe_json_error(error)} at column {error.colno}"
+        hint = hint_at_encoding(text, error.lineno) or hint
         raise UsageError(f"{path}:{error.lineno}: {found}", hint) from None
     except (RecursionError, ValueError):
         raise UsageError(f"{path}: a value is too long or too deeply nested", hint) from None

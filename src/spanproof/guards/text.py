@@ -21,6 +21,12 @@ def decode(data: bytes) -> str:
     return data.decode(json.detect_encoding(data), ERRORS)
 
 
+def hint_at_encoding(text: str, line: int) -> str:
+    """The advice for a mistake in a line that has an undecodable byte; else ""."""
+    has_escape = re.search(r"\\x[89a-f][0-9a-f]", text.split("\n")[line - 1])
+    return "this line is not UTF-8; save the file as UTF-8" if has_escape else ""
+
+
 def is_marked(head: bytes) -> bool:
     """Whether a file that may also be binary is text behind a byte order mark."""
     has_mark = head.startswith((BOM_UTF8, BOM_UTF16_LE, BOM_UTF16_BE))

@@ -13,6 +13,7 @@ _SPACES: Final = "[\u00a0\u2007\u202f]"
 _IN_PLAIN_SCALAR: Final = re.compile(rf"(?:^|[-:,\s]){_SPACES}|{_SPACES}$")
 _IN_LINE: Final = re.compile(rf"""^(?:[^#'"]|'[^']*+'|"[^"]*+"){{0,999}}?(?:^|[-:,\s]){_SPACES}""")
 _PROBLEM: Final = "a no-break space stands where an ordinary space is needed"
+_STRAY: Final = {"\t": "indent with spaces, not tabs", "`": "remove the Markdown fence"}
 
 
 def parse_events(text: str) -> Iterator[Any]:
@@ -25,6 +26,11 @@ def parse_events(text: str) -> Iterator[Any]:
             yield event
     except yaml.MarkedYAMLError as error:
         raise _blame_space(error, text, line) from None
+
+
+def hint_at_stray(error: Any, text: str) -> str:
+    """The advice for a MarkedYAMLError at a character that pasted text often has; else ""."""
+    return _STRAY.get(text[error.problem_mark.index :][:1], "")
 
 
 def _check_scalar(event: Any) -> None:

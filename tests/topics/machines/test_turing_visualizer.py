@@ -122,6 +122,14 @@ def test_a_mistake_is_named_at_its_line(save, old, new, line, told):
         assert caught.value.place == f"line {line + n_before}"
 
 
+@pytest.mark.parametrize(
+    ("text", "hint"), [(f"```\n{PARITY}```", "fence"), (PARITY.replace("    0", "\t0"), "not tabs")]
+)
+def test_what_pasting_has_left_is_named(save, text, hint):
+    with pytest.raises(TraceError, match=hint):
+        list(machines(save(text)))
+
+
 def test_a_missing_field_is_named_and_a_foreign_one_ignored(save):
     with pytest.raises(TraceError, match=r"turingmachine\.io needs blank"):
         list(machines(save(PARITY.replace("blank: ' '\n", ""))))

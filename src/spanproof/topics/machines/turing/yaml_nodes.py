@@ -37,7 +37,7 @@ def parse_fields(text: str) -> dict[str, Node]:
 def _nodes(text: str) -> Node:
     import yaml
 
-    from spanproof.guards.yaml_events import parse_events
+    from spanproof.guards.yaml_events import hint_at_stray, parse_events
 
     events = parse_events(text)
     try:
@@ -51,9 +51,8 @@ def _nodes(text: str) -> Node:
                 raise TraceError("a second document", place, "give each machine its own file")
         return table  # noqa: TRY300 - the parser runs as the events are read
     except yaml.MarkedYAMLError as error:
-        mark = error.problem_mark or error.context_mark
-        place = f"line {mark.line + 1}" if mark else ""
-        raise TraceError(f"invalid YAML: {error.problem or error.context}", place, HINT) from None
+        place, hint = f"line {error.problem_mark.line + 1}", hint_at_stray(error, text) or HINT
+        raise TraceError(f"invalid YAML: {error.problem or error.context}", place, hint) from None
     except (yaml.YAMLError, UnicodeError) as error:
         raise TraceError(f"invalid YAML: {str(error).splitlines()[0]}", "", HINT) from None
 

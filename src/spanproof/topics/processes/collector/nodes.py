@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 import yaml
 
 from spanproof.findings.printable import printable
-from spanproof.guards.yaml_events import parse_events
+from spanproof.guards.yaml_events import hint_at_stray, parse_events
 from spanproof.topics.processes.lts.sources import ModelError
 
 _DEPTH_MAX: Final = 80
@@ -23,7 +23,6 @@ _NULLS: Final = ("", "~", "null", "Null", "NULL")
 _VARIABLE: Final = re.compile(  # a default needs the scheme
     r"\$\$|\$\{(?:env:|(?=\w+\}))([A-Za-z_]\w*)(?::-([^${}]*))?\}"
 )
-_STRAY: Final = {"\t": "indent with spaces, not tabs", "`": "remove the Markdown fence"}
 _RENDER: Final = "if this is a template, render it first: helm template … | spanproof collector -"
 
 
@@ -134,7 +133,7 @@ def documents(text: str, start: Place) -> list[Node]:
         return [reader.node(event, 0) for event in events if isinstance(event, yaml.NodeEvent)]
     except yaml.MarkedYAMLError as error:
         place = Place(start.path, start.line + error.problem_mark.line)
-        hint = _RENDER if "{{" in text else _STRAY.get(text[error.problem_mark.index :][:1], "")
+        hint = _RENDER if "{{" in text else hint_at_stray(error, text)
         raise place.error(f"not YAML: {error.problem}", hint) from None
     except (yaml.YAMLError, UnicodeError):
         raise start.error("not YAML: the file holds binary data or control characters") from None

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from spanproof.errors import TraceError
 from spanproof.guards.reading import read_bounded
-from spanproof.guards.text import decode
+from spanproof.guards.text import decode, hint_at_encoding
 
 
 class ModelError(TraceError):
@@ -25,6 +25,7 @@ class Source(NamedTuple):
     def error(self, offset: int, found: str, hint: str = "") -> ModelError:
         """The mistake at a character of the text."""
         column = offset - self.text.rfind("\n", 0, offset)
+        hint = hint_at_encoding(self.text, self.line(offset)) or hint
         return ModelError(found, f"{self.line(offset)}:{column}", hint, self.path)
 
 
