@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from spanproof.errors import LimitError, TraceError, UsageError
-from spanproof.formats.collector_files import read_lines
+from spanproof.formats.collector_files import File, read_lines
 from spanproof.formats.histories.reading import read_histories
 from spanproof.formats.how import How
 from spanproof.formats.otlp.wire import block, text, varint
@@ -67,7 +67,7 @@ def test_the_readers_of_pieces_and_of_lines_get_plain_text(pack, encoding, tmp_p
         assert content.read(0, content.clamp(END)) == LINES.encode()
         assert content.clamp(END) == len(LINES.encode())
         assert content.is_seekable == (encoding == "utf-8" and pack is bytes)
-    assert b"".join(read_lines(Path(path))) == LINES.encode()
+    assert b"".join(read_lines(File(path, Path(path), "log"))) == LINES.encode()
 
 
 @marked
