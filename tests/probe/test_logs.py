@@ -44,6 +44,7 @@ def write_logs():
 def write_many():
     for n in range(1002):
         logging.info("%d", n)
+    logging.error("late")
     return {}["b"]
 
 log.warning("outside")
@@ -64,8 +65,8 @@ def test_a_request_has_its_records_and_prints_the_same(probe, python, tmp_path):
     assert (status, out, re.sub(hook, "", err) if python != sys.executable else err) == alone
     assert probe.read_unseen() == []
     first, second = probe.read_spans(SERVER)
-    lazy, long, shared, failed, *many, dropped = records = probe.read_logs()
-    assert [one["spanId"] for one in records] == [first["spanId"]] * 4 + [second["spanId"]] * 1001
+    lazy, long, shared, failed, *many, dropped, late = records = probe.read_logs()
+    assert [one["spanId"] for one in records] == [first["spanId"]] * 4 + [second["spanId"]] * 1002
     assert lazy == lazy | {
         "text": "by the last resort lazy",
         "logger": "shop",
@@ -81,5 +82,6 @@ def test_a_request_has_its_records_and_prints_the_same(probe, python, tmp_path):
     assert "secret" not in json.dumps(records)
     assert [one["text"] for one in many] == [*map(str, range(1000))]
     assert "over 1,000 records" in dropped["text"]
+    assert late["text"] == "late"
     assert first["status"]["message"].startswith("OperationalError: (sqlite3.")
     assert second["status"]["message"] == "KeyError: 'b'"

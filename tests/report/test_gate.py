@@ -9,9 +9,11 @@ from tests.support.request_worlds import Script, asks
 
 import spanproof
 from spanproof import Finding, Harm, Severity, UsageError, Verdict
+from spanproof.findings import Judgement
 from spanproof.findings.harm import Impact
 from spanproof.report import json_report, junit, sarif
 from spanproof.report.gate import Gate
+from spanproof.report.results import find_failing
 from spanproof.topics.registry import BUILT_IN
 
 WEB = host("web")
@@ -143,3 +145,17 @@ def test_findings_beyond_the_limit_count_with_their_own_severity(is_last_fatal, 
         world.add(WEB, "GET", CLIENT, 20 * nth, 5, entry, asks(f"{'abc'[nth]}/x", 503), error="")
     report = spanproof.check(world.table, limit=1, fail_on="error")
     assert (report.counts, report.verdict.value) == ({"status.origin": 3}, verdict)
+
+
+@pytest.mark.parametrize("n_minor", [2, 3])
+def test_the_minor_findings_of_one_input_do_not_displace_those_of_the_next(n_minor):
+    def judge(n, harm):
+        finding = Finding(
+            code="lock.contention", severity=Severity.WARNING, message="", impact=Impact(harm)
+        )
+        return Judgement.of("lock", [finding] * n, 3)
+
+    merged = Judgement.merged("lock", [judge(n_minor, Harm.MINOR), judge(1, None)], 3)
+    assert find_failing([merged], {}, Gate(), BUILT_IN) == {"lock.contention"}
+    only_minor = Judgement.merged("lock", [judge(n_minor, Harm.MINOR), judge(1, Harm.MINOR)], 3)
+    assert not find_failing([only_minor], {}, Gate(), BUILT_IN)

@@ -20,6 +20,7 @@ from spanproof.findings.spans import NamedSpan, SourceLine
 from spanproof.findings.templates import Template
 
 FINDINGS_MAX: Final = 100  # listed of one code, unless all are asked for
+ALL_FINDINGS: Final = 10**9  # as a limit; with None, a race is listed under each code that fits
 ROWS_MAX: Final = 40  # spans that a finding about a group of requests names
 
 
@@ -296,8 +297,8 @@ class Judgement:
     def merged(check: str, parts: Sequence[Judgement], limit: int | None = None) -> Judgement:
         """Internal: one check's answers about independent parts, as one. Associative.
 
-        Findings are ordered by their `rank`, and else keep the order of the parts. Counts, coverage
-        and figures add up, and what one part lacks the whole lacks.
+        Minor findings come last. The order is else by `rank`, and then that of the parts. Counts,
+        coverage and figures add up, and what one part lacks the whole lacks.
         """
         if not parts:
             return Judgement(check=check, lacking="the input has no data for this check")
@@ -309,6 +310,7 @@ class Judgement:
         counts = total(part.counts for part in parts)
         if any(finding.rank for finding in findings):  # in an order that no split changes
             counts = {f.code: counts[f.code] for f in findings if f.code in counts} | counts
+        findings.sort(key=lambda f: f.impact.harm is Harm.MINOR)  # so that they displace no other
         return replace(
             Judgement.of(check, findings, limit),
             counts=counts,

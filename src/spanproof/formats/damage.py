@@ -33,6 +33,8 @@ _MESSAGE: Final = re.compile(rb"(?s)\n\x10.{16}\x12\x08.{8}")
 _ROW: Final = re.compile(  # of ClickHouse's `otel_traces`
     rb'(?m)^"?[\d-]{10} [\d:.]{8,18}"?[,\t]"?[0-9a-f]{32}"?[,\t]"?[0-9a-f]{16}\b'
 )
+# An event of a log with vector clocks, whose clock counts its own host.
+_CLOCKED: Final = re.compile(rb'(?m)^([^\s"]{1,256}+) \{[^}\n]{0,4096}?"\1" ?: ?\d')
 _OPENING: Final = re.compile(rb'[\s\[]*+(?:\{\s*+(?:"|$)|$)')
 _STRING: Final = b'"%s"' % repeat_possessively(r'[^"\\\n]|\\.').encode()
 _TOKENS: Final = re.compile(
@@ -58,6 +60,10 @@ def classify_refusal(refusal: TraceError, source: Source) -> TraceError:
         return TraceError(*refusal.args)
     if _has_lost_beginning(data, head):
         return TraceError(LOST_BEGINNING, "byte 0", _HINT)
+    if may_be_text(data) and (event := _CLOCKED.search(data.data)):
+        found = "events with vector clocks, after too much other text"
+        hint = "remove that text, or describe an event with --log-regex"
+        return TraceError(found, f"byte {event.start()}", hint)
     return TraceError(*refusal.args) if _is_named_as_trace(data, head, name) else refusal
 
 

@@ -28,9 +28,9 @@ from spanproof.formats.reading import (
 )
 from spanproof.formats.recognition import (
     LOG,
+    find_late_log,
     may_be_text,
     recognise,
-    server_log,
 )
 from spanproof.formats.source import (
     Source,
@@ -135,7 +135,7 @@ def _read_refused(spare: Source, name: str, how: How, refusal: TraceError) -> Re
             return sifted
     except NotATraceError as error:
         raise classify_refusal(error, spare) from None
-    if is_text and (log := server_log(spare.data.tobytes())):  # its first lines were others
+    if is_text and (log := find_late_log(spare.data.tobytes())):  # its first lines were others
         return read_as(spare, log, how)
     if is_text or not name:
         refusal = classify_refusal(refusal, spare)

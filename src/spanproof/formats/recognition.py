@@ -223,6 +223,11 @@ def server_log(text: bytes) -> str:
     return next((name for name, marks in formats if re.search(marks, text)), "")
 
 
+def find_late_log(text: bytes) -> str:
+    """The format of a consensus protocol's log, by any line of the whole text; else ""."""
+    return server_log(text) or ("" if _DOCUMENT.search(text, 0, _HEAD) else _journal(text))
+
+
 def _may_be_log(text: bytes) -> bool:
     """Whether a clock, or an expression for one, is in the first lines of a text that is no JSON.
 

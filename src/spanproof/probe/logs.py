@@ -17,10 +17,11 @@ from .places import Place
 from .spans import Span, find_parent
 from .statements import is_plain
 
-_RECORDS_MAX: Final = 1000  # of one request
+_RECORDS_MAX: Final = 1000  # of one request, beside its errors, on which findings rest
 _TEXT_MAX: Final = 4000
 _TIMES_MAX: Final = 10_000
 _WARNING: Final = 30
+_ERROR: Final = 40
 _OF_QUERIES: Final = """aiomysql aiosqlite asyncmy asyncpg databases django.db.backends
     mysql.connector peewee psycopg psycopg2 pymongo pymysql redis sqlalchemy tortoise.db_client"""
 _OF_ACCESS: Final = """aiohttp.access django.channels.server django.server granian.access
@@ -39,18 +40,19 @@ def write_record(record: Any, message: object) -> None:
     if peek(record, "thread") not in (None, sys.modules["threading"].get_ident()):  # from a queue
         return
     _seen.put(record, value=True)
-    span.work.n_records += 1
-    if span.work.n_records <= _RECORDS_MAX:
+    level = read_number(peek(record, "levelno"))
+    if level < _ERROR:
+        span.work.n_records += 1
+    if level >= _ERROR or span.work.n_records <= _RECORDS_MAX:
         text = mask_message(read_text(message) or (str(message) if is_plain(message) else ""))
         text = text if len(text) <= _TEXT_MAX else text[: _TEXT_MAX - 1] + "…"
-        severity = _rate(read_number(peek(record, "levelno")))
-        otlp.write_log(span, name, severity, text, _describe(record, span))
+        otlp.write_log(span, name, _rate(level), text, _describe(record, span))
         written_times[int((peek(record, "created") or 0) * 1e9)] = None
         if len(written_times) > _TIMES_MAX:
             for time in list(written_times)[: _TIMES_MAX // 10]:
                 written_times.pop(time, None)
     elif span.work.n_records == _RECORDS_MAX + 1:
-        text = f"this request logged over {_RECORDS_MAX:,} records; the later ones were not kept"
+        text = f"this request logged over {_RECORDS_MAX:,} records; only errors follow"
         otlp.write_log(span, otlp.SCOPE, _rate(_WARNING), text, {})
 
 

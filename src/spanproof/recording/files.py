@@ -23,6 +23,7 @@ from spanproof.table import Table
 _WARNINGS_MAX: Final = 5  # for one file
 SPILL_NAME: Final = r"spanproof-[0-9a-f]{24}-[0-9a-f]+"
 """The directories of the local engine, which are no input even if they lie in one."""
+_NO_INPUT: Final = re.compile(rf"(?s)\..*|lost\+found|{SPILL_NAME}")
 
 T = TypeVar("T")
 OnePath = str | os.PathLike[str]
@@ -114,18 +115,39 @@ def _find(path: str) -> list[tuple[str, bool]]:
 
 
 def _walk(directory: Path) -> Iterator[Path]:
-    """Its files and stores, below it too. A link to a directory is followed only to a store."""
+    """Its files and stores, below it too. Raises UsageError for one that cannot be listed."""
+    return _walk_within(directory, [directory.resolve()])
+
+
+def _walk_within(directory: Path, roots: list[Path]) -> Iterator[Path]:
+    """`roots` are the trees that are being read. A link to another one adds it."""
     try:
-        paths = sorted(directory.iterdir())
-    except (PermissionError, FileNotFoundError):
+        entries = [(path, path.is_dir()) for path in sorted(directory.iterdir())]
+    except FileNotFoundError:  # it was removed just now
         return
-    for path in paths:
-        if path.name.startswith(".") or re.fullmatch(SPILL_NAME, path.name):
+    except PermissionError as error:
+        hint = "let your user read it, or name the other files"
+        raise UsageError(f"{directory}: {error.strerror}", hint) from None
+    for path, is_folder in entries:
+        if _NO_INPUT.fullmatch(path.name):
             continue
-        if path.is_file() or has_store(path):
+        if not is_folder:
+            if path.is_file():
+                yield path
+        elif has_store(path):
             yield path
-        elif path.is_dir() and not path.is_symlink():
-            yield from _walk(path)
+        elif not path.is_symlink():
+            yield from _walk_within(path, roots)
+        elif _is_apart(target := path.resolve(), roots):
+            roots.append(target)
+            yield from _walk_within(path, roots)
+
+
+def _is_apart(folder: Path, roots: list[Path]) -> bool:
+    """Whether it is read as part of none of these trees, and lies above none."""
+    ways = (folder.relative_to(root).parts for root in roots if folder.is_relative_to(root))
+    is_read = any(not any(map(_NO_INPUT.fullmatch, way)) for way in ways)
+    return not (is_read or any(root.is_relative_to(folder) for root in roots))
 
 
 def is_whole_id(trace: str) -> bool:

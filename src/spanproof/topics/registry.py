@@ -379,6 +379,7 @@ REVISIONS: Final = {
     # The items of containers that `record --memory` names.
     **dict.fromkeys(("race.schedulable", "race.sync_preserving", "race.predictable"), 2),
     **dict.fromkeys(("race.happens_before", "race.lockset"), 2),
+    "lock.starvation": 2,  # beside a thousand longer waits
     "consistency.session": 2,  # a session that reads its own overwritten write
     "convention.unknown_service": 2,  # spans without any name
     "convention.credentials": 2,  # in statements and their parameters

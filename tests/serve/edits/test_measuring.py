@@ -238,3 +238,10 @@ def test_a_loop_in_a_first_request_is_not_excused(project):
     window.request(make_loop(9), more={FIRST_OF: "process"})
     [finding] = window.check(project, window.open()).findings
     assert not finding.is_after_start
+
+
+@pytest.mark.parametrize("n_kinds", [300, 301])
+def test_every_kind_of_call_is_counted_since_a_missing_one_would_look_fixed(project, n_kinds):
+    names = ("".join(chr(ord("a") + int(digit)) for digit in str(n)) for n in range(n_kinds))
+    request = measure(project, [make_query(f"SELECT x FROM t_{name}", 1) for name in names])
+    assert len(request.calls) == n_kinds

@@ -37,6 +37,13 @@ def test_a_clock_that_cannot_be_read_is_no_pass():
     assert report.verdict is Verdict.UNKNOWN
 
 
+@pytest.mark.parametrize(("budget", "verdict"), [(10**6, Verdict.HOLDS), (0, Verdict.UNKNOWN)])
+def test_clocks_that_are_too_many_to_check_are_no_pass(monkeypatch, tmp_path, budget, verdict):
+    monkeypatch.setattr("spanproof.order.stale_clocks.BUDGET", budget)
+    (log := tmp_path / "a.log").write_text('a {"a":1}\nsend\nb {"a":1, "b":1}\nreceive\n')
+    assert spanproof.check(log, only=["causality"]).verdict is verdict
+
+
 @pytest.mark.extended
 def test_parts_give_the_report_of_the_whole():
     spans = to_request([receive(n, '{"n1": 3}', f'{{"n1": {n % 5}}}') for n in range(1, 12)])

@@ -373,6 +373,20 @@ def test_classes_of_locks_have_an_order_too() -> None:
     assert not judge_execution(execution(f"{one} {other}".replace("b.py:9#", "a.py:1#3"))).findings
 
 
+@pytest.mark.parametrize("n_guarded", [7, 300])
+@pytest.mark.parametrize("is_last_guarded", [False, True])
+def test_classes_are_compared_in_all_their_requests(n_guarded: int, is_last_guarded: bool) -> None:
+    def take(thread: str, *locks: str) -> str:
+        steps = [*(f"acq({one})" for one in locks), *(f"rel({one})" for one in locks[::-1])]
+        return " ".join(f"{thread}|{step}" for step in steps)
+
+    first = [take("T1", "gate", f"a.py:1#{n}", f"b.py:9#{n}") for n in range(1, n_guarded + 1)]
+    last = take("T1", *["gate"][:is_last_guarded], "a.py:1#998", "b.py:9#998")
+    other = take("T2", "gate", "b.py:9#999", "a.py:1#999")
+    counts = judge_execution(execution(" ".join([*first, last, other]))).counts
+    assert counts == ({} if is_last_guarded else {"deadlock.lock_order": 1})
+
+
 def test_the_limit_is_of_findings_not_of_counts() -> None:
     text = " ".join(
         f"T{t}|acq({a}) T{t}|acq({b}) T{t}|rel({b}) T{t}|rel({a})"

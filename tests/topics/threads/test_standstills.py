@@ -18,6 +18,7 @@ from spanproof.topics.threads.deadlock.standstill.reading import standstills_of
 from spanproof.topics.threads.deadlock.standstill.roots import roots_of
 from spanproof.vocabulary import concurrency
 from spanproof.vocabulary import standstill as names
+from spanproof.vocabulary.concurrency import CODE_LINE, CODE_PATH
 from spanproof.vocabulary.standstill import Doing, EndsBy
 
 Party = dict[str, Any]
@@ -106,6 +107,15 @@ WAITS = [party("main", Doing.JOIN, EndsBy.ALL, "w"), party("w", Doing.EVENT, End
 )
 def test_a_signal_may_come_from_what_is_not_listed(attributes: Party, code: str) -> None:
     assert [one.code for one in judged(stood(WAITS, **attributes)).findings] == [code]
+
+
+@pytest.mark.parametrize("n", [10, 11])
+def test_each_proven_mistake_is_a_finding_so_that_a_baseline_hides_none(n: int) -> None:
+    parties = [
+        party(f"T{i}", Doing.LOCK, EndsBy.ALL, f"T{i}") | {CODE_PATH: "a.py", CODE_LINE: i + 1}
+        for i in range(n)
+    ]
+    assert judged(stood(parties)).counts == {ACTUAL: n}
 
 
 def test_a_member_that_went_on_shows_that_the_end_was_lost() -> None:

@@ -43,6 +43,15 @@ def test_a_long_fair_queue_is_no_starvation() -> None:
     assert not starving("T0|acq(l)|1", *asks, "T0|rel(l)|2", *turns)
 
 
+@pytest.mark.parametrize(("n_longer", "revision"), [(999, 1), (1000, 2)])
+def test_longer_waits_elsewhere_hide_no_starvation(n_longer: int, revision: int) -> None:
+    waiting = [f"W{n}|req(other)|3" for n in range(n_longer)]
+    events = execution("\n".join(["T0|acq(other)|3", *waiting, *greedy(15)]) + "\n")
+    timed = replace(events, time_ns=np.arange(len(events), dtype=np.int64) * STEP_NS)
+    (found,) = [f for f in judge_execution(timed).findings if f.code == "lock.starvation"]
+    assert (found.evidence["lock"], found.impact.revision) == ("l", revision)
+
+
 def at_a_condition(first_place: int) -> list[str]:
     """T2 is woken in vain twelve times; T1 passes `first_place` before each notification."""
     passes = [f"T1|acq(l)|{first_place}", f"T1|rel(l)|{first_place}"]

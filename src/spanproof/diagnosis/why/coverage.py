@@ -36,6 +36,11 @@ def describe_period(telemetry: Telemetry, division: Division, side: int) -> Peri
     )
 
 
+def state_unknown(division: Division, too_few: str) -> str:
+    """The headline if the data cannot show that nothing changed."""
+    return division.untried or f"too few requests to say: {too_few}"
+
+
 def explain_too_few(telemetry: Telemetry, division: Division) -> str:
     """Why "nothing changed" cannot be the answer, or ""."""
     split, n = division.split, len(telemetry.scene.operations)

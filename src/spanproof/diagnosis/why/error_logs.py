@@ -25,7 +25,6 @@ from spanproof.table.grouping import Groups, rows_where
 
 _RATIO_MIN: Final = 4
 _WEIGHT: Final = 0.3  # of a request, for each record
-_TESTS_MAX: Final = 10_000
 
 
 def has_baseline(messages: Messages, side: Sides) -> bool:
@@ -41,7 +40,7 @@ def find_new_errors(split: Split, messages: Messages, side: Sides) -> Iterator[C
     for keys in ((service, messages.template[records]), (service,)):
         groups = Groups.by(records, *keys)
         needed = split.surprise_min(len(groups))
-        tested = map(groups.members, np.flatnonzero(groups.sizes > 1)[:_TESTS_MAX].tolist())
+        tested = map(groups.members, np.flatnonzero(groups.sizes > 1).tolist())
         changes = [_test(split, messages, side, own, needed) for own in tested]
         new = [change for change in changes if change and change.service not in named]
         named.update(change.service for change in new)

@@ -17,7 +17,7 @@ import numpy as np
 from spanproof.arrays import Int64
 from spanproof.diagnosis.why.changes import BEFORE, DURING, MOST
 from spanproof.diagnosis.why.counts import LOOP_ADVICE, LOOP_MIN, CountShifts, sort_routes
-from spanproof.diagnosis.why.coverage import describe_period, list_skipped
+from spanproof.diagnosis.why.coverage import describe_period, list_skipped, state_unknown
 from spanproof.diagnosis.why.figures import list_links
 from spanproof.diagnosis.why.headline import state_repair
 from spanproof.diagnosis.why.model import Diagnosis, Evidence, Kind, Route, Suspect
@@ -49,12 +49,12 @@ def compare_counts(telemetry: Telemetry, division: Division) -> Diagnosis:
         sure = {(*route[:2], route.change) for route in CountShifts(split, intact).list_routes()}
         routes = [route for route in routes if (*route[:2], route.change) in sure]
     rises = [route for route in routes if route.change == "more"]
-    too_few = "" if rises else _explain_too_few(telemetry, common)
+    too_few = "" if rises else division.untried or _explain_too_few(telemetry, common)
     if rises:
         others = f"; {plural(len(rises) - 1, 'other route')} rose too" if len(rises) > 1 else ""
         headline = f"{rises[0].route}: {rises[0].text}{others}"
     elif too_few:
-        headline = f"too few requests to say: {too_few}"
+        headline = state_unknown(division, too_few)
     else:
         compared = plural(len(common), "route")
         headline = (

@@ -52,7 +52,12 @@ def divide_by_attribute(telemetry: Telemetry, question: str) -> Iterator[Divisio
             f"no service has {what} of {key}, so there is nothing to compare",
             "to compare two periods, use --at, or --before and --during",
         )
-    notes = (f"compared the {_VALUES_MAX} most frequent of {len(candidates):,} values of {key}",)
+    untried = ""
+    if len(candidates) > _VALUES_MAX:
+        untried = (
+            f"only the {_VALUES_MAX} most frequent of {len(candidates):,} values of {key} were "
+            f"compared; name another as {key}=VALUE"
+        )
     for service, code in candidates[:_VALUES_MAX]:
         taking_part = [one for one, each in counts if each == code and service in (_ALL, one)]
         own = rows[np.isin(scene.service[rows], taking_part)]
@@ -71,7 +76,8 @@ def divide_by_attribute(telemetry: Telemetry, question: str) -> Iterator[Divisio
             points,
             names=("the rest", f"{key}={texts[code]}"),
             by_attribute=True,
-            notes=notes if len(candidates) > _VALUES_MAX else (),
+            untried=untried,
+            notes=(untried,) if untried else (),
         )
 
 

@@ -23,7 +23,6 @@ _DIFFERENCE_MIN: Final = 0.08  # of the operation's spans; lost spans stay below
 _ERROR_DIFFERENCE_MIN: Final = 0.002
 _WEIGHT_MAX: Final = 0.7  # in surprise: a factor of five
 _INSTANCES_MAX: Final = 2  # that are tested for one mark
-_TESTS_MAX: Final = 20_000
 
 
 class Sort(Enum):
@@ -96,7 +95,7 @@ def find_deviations(split: Split, sort: Sort, marks: Marks, eligible: Mask) -> I
     with np.errstate(divide="ignore", invalid="ignore"):
         differs = np.abs(k1 / n1 - k0 / n0) >= _ERROR_DIFFERENCE_MIN
     may_be_significant = (possible + _WEIGHT_MAX >= needed) & differs
-    for number in np.flatnonzero(may_be_significant)[:_TESTS_MAX].tolist():
+    for number in np.flatnonzero(may_be_significant).tolist():
         marked, peers = marks.take(by_mark.members(number)), spans.members(operation[number])
         deviation = _test_mark(split, sort, marked, peers, needed)
         if deviation and (deviation.appears or not _has_moved(split, deviation, every, eligible)):

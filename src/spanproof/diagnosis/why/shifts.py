@@ -15,7 +15,6 @@ from spanproof.diagnosis.why.statistics import fisher_surprise, rank_surprises
 from spanproof.findings.durations import plural, roughly
 from spanproof.table.grouping import mask_of, rows_where
 
-_KINDS_MAX: Final = 1000
 _FACTOR_MIN: Final = 1.5  # that three quarters of all requests must reach, if no kind shows it
 _SHARE_MIN: Final = 0.6  # of the added time, for one operation to be blamed
 _TYPICAL: Final = 0.95  # the quantile above which a request would decide a mean by itself
@@ -38,7 +37,7 @@ def find_worsening(rates: Rates) -> Worsening | None:
         kinds, split.of_trace[traces], scene.request_ns[traces], scene.request_failed[traces]
     )
     sizes = np.bincount(kinds)
-    used = np.argsort(-sizes, kind="stable")[: min(np.count_nonzero(sizes), _KINDS_MAX)].tolist()
+    used = np.argsort(-sizes, kind="stable")[: np.count_nonzero(sizes)].tolist()
     needed = split.surprise_min(len(used)) + 1  # it follows all other tests
     for kind in used:
         if (verdict := tally.judge(kind, needed)) not in WORSE:

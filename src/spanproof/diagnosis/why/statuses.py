@@ -26,7 +26,6 @@ from spanproof.vocabulary.otlp import SpanKind
 _REFUSED: Final = Level(0.04, baseline_min=5, traces_min=8)
 _GRPC: Final = 1000  # is added to gRPC's codes
 _NOT_MODIFIED: Final = 304
-_STATUSES_MAX: Final = 8
 _SERVED_SHARE: Final = 0.85  # of the earlier successes in a second
 _REDIRECT_WEIGHT: Final = 0.5
 _CREDENTIALS: Final = "check what changed in its authentication: a key, a certificate or a secret"
@@ -48,7 +47,7 @@ def find_refusals(split: Split, failures: list[Change]) -> Iterator[Change]:
     is_server = split.is_compared & scene.is_entry & (scene.kind != SpanKind.CLIENT)
     rows = rows_where(is_server)
     values, counts = np.unique(status[split.divide(rows)[1]], return_counts=True)
-    frequent = values[(values > 0) & (counts >= _REFUSED.traces_min)][:_STATUSES_MAX]
+    frequent = values[(values > 0) & (counts >= _REFUSED.traces_min)]
     for value in frequent.tolist():
         has_it = status == value
         # A gateway repeats the status of the server behind it, so only the deepest one is blamed.

@@ -13,7 +13,12 @@ from spanproof.diagnosis.why.behaviour import find_intact
 from spanproof.diagnosis.why.blame import Cause, rank_causes
 from spanproof.diagnosis.why.changes import BEFORE, DURING, MOST, Change, Split
 from spanproof.diagnosis.why.counts import CountShifts
-from spanproof.diagnosis.why.coverage import describe_period, explain_too_few, list_omissions
+from spanproof.diagnosis.why.coverage import (
+    describe_period,
+    explain_too_few,
+    list_omissions,
+    state_unknown,
+)
 from spanproof.diagnosis.why.findings import NewFinding, place_findings
 from spanproof.diagnosis.why.headline import Headline
 from spanproof.diagnosis.why.mix import find_mix_change, state_mix_change
@@ -66,7 +71,7 @@ def diagnose(
     elif mix:
         first = Headline(state_mix_change(mix.figures, when), quotes_cause=True)
     elif too_few:
-        first = Headline(f"too few requests to say: {too_few}")
+        first = Headline(state_unknown(division, too_few))
     else:
         by_attribute = division.by_attribute
         first = Headline(
@@ -124,7 +129,7 @@ def _explain_unknown(
     """Say why the data cannot show that nothing changed, or return "" if it can."""
     if rates.is_thinned and any(change.is_sampled for change in changes):
         return _SAMPLED
-    return explain_too_few(telemetry, division)
+    return division.untried or explain_too_few(telemetry, division)
 
 
 def _only_add_calls(causes: list[Cause]) -> bool:

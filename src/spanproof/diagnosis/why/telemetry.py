@@ -38,6 +38,7 @@ class Division:
     is_estimate: bool = False  # the moment was found, not given
     states_moment: bool = True  # in the headline, as that of the change
     by_attribute: bool = False
+    untried: str = ""  # which other divisions were not compared, so that no change proves nothing
     notes: tuple[str, ...] = ()
 
 

@@ -21,12 +21,12 @@ def runs_in(directory: Path, depth: int = _DEPTH) -> list[Path]:
         for file in (directory / name, directory / f"{name}.gz"):
             if file.is_file() and (file.stat().st_size or name == _FILES[-1]):
                 return [file]
-    if not depth:
+    if not depth or directory.name == "lost+found":
         return []
     try:
         below = sorted(path for path in directory.iterdir() if path.is_dir())
-    except OSError:  # who reads the directory as something else says what is wrong with it
-        return []
+    except OSError:  # it may be a run, and reading it says what is wrong with it
+        return [directory]
     for links in (False, True):  # archives turn the links into copies
         among = (path for path in below if (path.name in _LINKS) == links)
         if found := [file for path in among for file in runs_in(path, depth - 1)]:

@@ -18,9 +18,9 @@ from spanproof.diagnosis.why.changes import SURPRISE_MIN
 from spanproof.diagnosis.why.findings import NewFinding
 from spanproof.diagnosis.why.model import Diagnosis, FindingLine
 from spanproof.diagnosis.why.statistics import fisher_surprise
-from spanproof.findings import FINDINGS_MAX, Finding, Harm, Judgement
+from spanproof.findings import Finding, Harm, Judgement
 from spanproof.findings.credentials import hide_credentials
-from spanproof.findings.verdicts import find_harm
+from spanproof.findings.verdicts import ALL_FINDINGS, find_harm
 from spanproof.recording import Recording
 from spanproof.recording.assumptions import NOTHING_KNOWN
 from spanproof.report.failures import concerns
@@ -53,7 +53,7 @@ def read_plan(names: str | Literal[False] | None) -> Plan:
     """The project's settings for `check`. Raises UsageError."""
     return make_plan(
         names, only=(), ignore=(), baseline=False, trust=(), distrust=(), same_clock=(),
-        model="constant", threads=NOTHING_KNOWN, fail_on=None, limit=FINDINGS_MAX, selects=False,
+        model="constant", threads=NOTHING_KNOWN, fail_on=None, limit=ALL_FINDINGS, selects=False,
     )  # fmt: skip
 
 

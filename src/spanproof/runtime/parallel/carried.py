@@ -17,7 +17,6 @@ from opentelemetry import trace
 from opentelemetry.context import Context
 from opentelemetry.trace import (
     Link,
-    NonRecordingSpan,
     Span,
     SpanContext,
     SpanKind,
@@ -30,7 +29,6 @@ from opentelemetry.trace import (
 )
 
 SCOPE: Final = "otel.scope.name"  # where a format has no place for scopes
-SPANS_MAX: Final = 100_000  # of one task
 
 
 class Event(NamedTuple):
@@ -130,8 +128,6 @@ class CarryingTracer(Tracer):
         **_options: bool,
     ) -> Span:
         above = get_current_span(context)
-        if len(self._told) >= SPANS_MAX:
-            return NonRecordingSpan(above.get_span_context())
         place = above.place if isinstance(above, CarriedSpan) else -1
         told = SpanRecord(name, kind.value, place, start_time or time_ns())
         told.attributes = {SCOPE: self._scope, **(attributes or {})}

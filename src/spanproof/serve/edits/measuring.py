@@ -41,7 +41,6 @@ from spanproof.vocabulary.otlp import SpanKind
 
 _AFTER_START: Final = "Only the first request after a start has it. Send the request again."
 OF_GROWTH: Final = ("index", "shape", "size", "stream", "pool", "connection")  # measures
-_CALLS_MAX: Final = 300  # kinds in one request
 
 
 def excuse_first_requests(judgement: Judgement, recording: Recording) -> Judgement:
@@ -108,7 +107,7 @@ class Measurements:
             route = f"{requests.service.at(row)} · {routes.at(nth)}"
             method, url = attributes.method.at(row), attributes.read_target(row)
             every = Counter({call: own.total() for call, own in calls[row].items()})
-            counts = dict(every.most_common(_CALLS_MAX))
+            counts = dict(every.most_common())
             request = Request(
                 name=printable(f"{method} {url}" if method and url else routes.at(nth)),
                 route=printable(shorten_names(self._project, route)),

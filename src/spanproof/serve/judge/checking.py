@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from spanproof.findings.faults import Fault, NamedFinding
+from spanproof.findings.verdicts import ALL_FINDINGS
 from spanproof.recording import Recording
 from spanproof.report.assembly import assemble
 from spanproof.report.failures import concerns
@@ -17,7 +18,6 @@ from spanproof.serve.faults.identities import identify_fault
 from spanproof.serve.judge.options import JudgeOptions
 from spanproof.table import Table
 
-_FINDINGS_MAX: Final = 10**9  # without a limit, a race would be listed under each code that fits
 _COARSE_SPANS_MIN: Final = 20  # fewer do not show whether times were rounded to milliseconds
 
 
@@ -73,7 +73,7 @@ def run_checks(
         options.plan.allow_absent_clocks(),
         checks=tuple(checks),
         thresholds=replace(options.plan.thresholds, needs_requests=False),
-        limit=_FINDINGS_MAX,
+        limit=ALL_FINDINGS,
         code_version=code_version,
         budget=options.budget,
         threads=options.plan.threads._replace(

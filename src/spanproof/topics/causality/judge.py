@@ -70,6 +70,8 @@ def analyse(limit: int | None) -> Steps[Judgement]:
     figures = judgement.figures
     if digest.has_outer_links and figures["causality.reversed_pairs"]:
         figures = figures | {_PAIRS_EXACT: False}  # paths through other parts are not followed
+    if figures.get("causality.unchecked_clocks"):
+        lacking.append("the vector clocks have too many nodes and events to check")
     if n := figures.get("causality.unreadable_clocks", 0):
         lacking.append(f"{plural(n, 'vector clock')} could not be read as an event of a node")
     return replace(judgement, figures=figures, lacking=next(filter(None, lacking), ""))

@@ -11,17 +11,16 @@ correctness validator.
 from __future__ import annotations
 
 import re
-from itertools import product
 from typing import Final, NamedTuple
 
 import numpy as np
 
 from spanproof.execution import Execution, Op
+from spanproof.guards.budget import check_deadline
 from spanproof.order.names import base
 from spanproof.topics.threads.deadlock.lock_graph import Circle, Requests
 
 _MADE_AT: Final = re.compile(r"(.+:\d+)#\d+", re.DOTALL)
-_TRIED_MOST: Final = 8  # requests of each order, of which two must stand apart
 
 
 class ClassPair(NamedTuple):
@@ -53,13 +52,9 @@ def class_pairs(execution: Execution, requests: Requests, circles: list[Circle])
     texts = list(number)
     found = []
     for (a, b), first in by_order.items():
-        if a < b and frozenset((a, b)) not in told:
-            second = by_order[b, a][:_TRIED_MOST]
-            apart = (
-                pair for pair in product(first[:_TRIED_MOST], second) if _free(requests, *pair)
-            )
-            if pair := next(apart, None):
-                found.append(ClassPair((texts[a], texts[b]), pair))
+        is_new = a < b and frozenset((a, b)) not in told
+        if is_new and (pair := _find_apart(requests, first, by_order[b, a])):
+            found.append(ClassPair((texts[a], texts[b]), pair))
     return found
 
 
@@ -74,9 +69,25 @@ def _classes(execution: Execution) -> list[str]:
     return [match[1] if match and match[1] not in busy else "" for match in matches]
 
 
-def _free(requests: Requests, a: int, b: int) -> bool:
-    """Two threads without a common lock in hand."""
-    locks = {code >> 1 for code in requests.in_hand(a)}
-    return bool(requests.thread[a] != requests.thread[b]) and locks.isdisjoint(
-        code >> 1 for code in requests.in_hand(b)
-    )
+def _find_apart(requests: Requests, first: list[int], second: list[int]) -> tuple[int, int] | None:
+    """One request of each list, by two threads without a common lock in hand.
+
+    Requests of one thread are alike unless they differ in the locks that both lists have in hand.
+    """
+    held = {one: {code >> 1 for code in requests.in_hand(one)} for one in (*first, *second)}
+    of_first, of_second = ({lock for one in some for lock in held[one]} for some in (first, second))
+    common = frozenset(of_first & of_second)
+
+    def choose_unlike(some: list[int]) -> dict[tuple[int, frozenset[int]], int]:
+        unlike: dict[tuple[int, frozenset[int]], int] = {}
+        for one in some:
+            unlike.setdefault((int(requests.thread[one]), common & held[one]), one)
+        return unlike
+
+    others = choose_unlike(second)
+    for (thread, locks), a in choose_unlike(first).items():
+        check_deadline()
+        for (other_thread, other_locks), b in others.items():
+            if thread != other_thread and locks.isdisjoint(other_locks):
+                return a, b
+    return None

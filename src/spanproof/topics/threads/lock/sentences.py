@@ -118,7 +118,8 @@ def starvation(execution: Execution, starved: Sequence[Starved]) -> Finding:
         ],
         "went_round": [{"thread": threads[who].as_py(), "times": n} for who, n in rounds],
     }
-    return Finding.of(CODES, "lock.starvation", message, tuple(dict.fromkeys(rows)), evidence)
+    spans, impact = tuple(dict.fromkeys(rows)), Impact(revision=worst.revision)
+    return Finding.of(CODES, "lock.starvation", message, spans, evidence, impact=impact)
 
 
 def _spread(ns: Int64) -> dict[str, int]:

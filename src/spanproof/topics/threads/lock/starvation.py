@@ -7,7 +7,8 @@ O(events) where nobody waited long; else a sort, and O(threads) for each such wa
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import cache, partial
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -18,10 +19,11 @@ from spanproof.guards.budget import check_deadline
 
 WAIT_LEAST_NS: Final = 500_000_000
 ROUNDS_LEAST: Final = 10  # of one other thread, during that wait
-_WAITS_MOST: Final = 1000  # the longest are looked at
+_WAITS_OF_REVISION_1: Final = 1000  # it looked only at so many, the longest
 
 _ASKS: Final = (Op.REQUEST, Op.REQUEST_SHARED, Op.AWAIT, Op.WAIT)
 _HAS_LOCK: Final = (Op.ACQUIRE, Op.ACQUIRE_SHARED)
+_MAY_BE_ROUNDS: Final = (*_HAS_LOCK, Op.TAKE, Op.NOTIFY, Op.NOTIFY_ALL)
 
 
 class Starved(NamedTuple):
@@ -33,18 +35,21 @@ class Starved(NamedTuple):
     wait_ns: int
     rounds: dict[int, int]
     served: bool
+    revision: int = 1  # the first of the rule that finds it
 
 
 def starved_of(execution: Execution) -> list[list[Starved]]:
     """For each lock or pool, of each thread that starved there its longest wait, longest first."""
-    waits = sorted(_long_waits(execution), key=lambda wait: -wait[2])[:_WAITS_MOST]
+    waits = sorted(_long_waits(execution), key=lambda wait: -wait[2])
+    list_acquisitions = cache(partial(_list_acquisitions, execution))
     rounds_at: dict[tuple[int, ...], Int64] = {}
     found: dict[tuple[bool, int], dict[int, Starved]] = {}
-    for asked, until, wait_ns in waits:
+    for nth in _choose_passed(execution, waits):
         check_deadline()
+        asked, until, wait_ns = waits[nth]
         thread, what = int(execution.thread[asked]), int(execution.object[asked])
         is_lock = execution.op[asked] in (Op.REQUEST, Op.REQUEST_SHARED)
-        key = (int(execution.op[asked]), what, _gate(execution, asked))
+        key = (int(execution.op[asked]), what, _gate(execution, asked, list_acquisitions))
         if key not in rounds_at:
             rounds_at[key] = _rounds(execution, *key)
         events = rounds_at[key]
@@ -54,9 +59,8 @@ def starved_of(execution: Execution) -> list[list[Starved]]:
         if max(rounds.values(), default=0) >= ROUNDS_LEAST:
             served = until < len(execution) and execution.op[until] != Op.GIVE_UP
             served = served and not (execution.op[until] == Op.WAKE and execution.token[until] < 0)
-            one = Starved(
-                thread=thread, asked=asked, wait_ns=wait_ns, rounds=rounds, served=bool(served)
-            )
+            revision = 1 if nth < _WAITS_OF_REVISION_1 else 2
+            one = Starved(thread, asked, wait_ns, rounds, bool(served), revision)
             found.setdefault((bool(is_lock), what), {}).setdefault(thread, one)
     return [list(threads.values()) for threads in found.values()]
 
@@ -93,16 +97,30 @@ def _long_waits(execution: Execution) -> Iterator[tuple[int, int, int]]:
     )
 
 
-def _gate(execution: Execution, asked: int) -> int:
+def _choose_passed(execution: Execution, waits: list[tuple[int, int, int]]) -> list[int]:
+    """The numbers of the waits during which enough has happened to their object."""
+    if not waits:
+        return []
+    asked, until, _wait_ns = np.array(waits, np.int64).T
+    first = execution.object.astype(np.int64) * (len(execution) + 1)
+    events = np.flatnonzero(np.isin(execution.op, _MAY_BE_ROUNDS))
+    by_object = np.sort(first[events] + events)
+    begin, end = (np.searchsorted(by_object, first[asked] + at) for at in (asked, until))
+    return list(np.flatnonzero(end - begin >= ROUNDS_LEAST).tolist())
+
+
+def _list_acquisitions(execution: Execution, thread: int, lock: int) -> Int64:
+    is_own = (execution.thread == thread) & (execution.object == lock)
+    return np.flatnonzero(is_own & (execution.op == Op.ACQUIRE))
+
+
+def _gate(execution: Execution, asked: int, list_acquisitions: Callable[[int, int], Int64]) -> int:
     """Of a wait on a condition: the place at which its thread took the lock; else −1."""
     if execution.op[asked] != Op.WAIT:
         return -1
-    before = slice(0, asked)
-    took = (execution.thread[before] == execution.thread[asked]) & (
-        execution.op[before] == Op.ACQUIRE
-    )
-    at = np.flatnonzero(took & (execution.object[before] == execution.lock[asked]))
-    return int(execution.place[at[-1]]) if at.size else -1
+    took = list_acquisitions(int(execution.thread[asked]), int(execution.lock[asked]))
+    n_before = int(np.searchsorted(took, asked))
+    return int(execution.place[took[n_before - 1]]) if n_before else -1
 
 
 def _rounds(execution: Execution, asks: int, what: int, gate: int) -> Int64:

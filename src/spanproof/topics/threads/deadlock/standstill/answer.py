@@ -30,7 +30,6 @@ from spanproof.topics.threads.deadlock.standstill.programs import Program
 from spanproof.topics.threads.deadlock.standstill.roots import Pasts, roots_of
 from spanproof.vocabulary.standstill import Doing, EndsBy
 
-_MISTAKES_MOST: Final = 10  # of different kinds or places
 _IF_IDLE: Final = {
     Idleness.LISTENS: "nothing is wrong, unless a client should have connected",
     Idleness.MAY_REST: "unless it is a server without work, check why it waits at this line",
@@ -167,7 +166,7 @@ def _findings(
     lives = {process.life for process in standstills}
     if proved or any(life in lives for life, _name in known):
         alike = {(c.kind, c.lead.place): c for c in reversed(proved)}
-        first = sorted(alike.values(), key=proved.index)[:_MISTAKES_MOST]
+        first = sorted(alike.values(), key=proved.index)
         return [_finding("deadlock.actual", cause, pasts) for cause in first]
     if not causes or program.is_gone:
         return []
