@@ -5,6 +5,7 @@ The guard of `report/project/files.py` holds here too.
 
 from __future__ import annotations
 
+import re
 from difflib import unified_diff
 from typing import Final
 
@@ -12,12 +13,13 @@ from spanproof.findings.credentials import hide_credentials
 from spanproof.findings.fixes import LINE_MAX, Fix, Insertion
 from spanproof.report.diffs.conflicts import find_conflict, write_condition
 from spanproof.report.diffs.edits import list_insertions
-from spanproof.report.diffs.modules import Module, parse, read_module, split_lines
+from spanproof.report.diffs.modules import Module, get_last_line, parse, read_module, split_lines
 from spanproof.report.diffs.sources import Sources
 from spanproof.report.project.files import is_source, read_source
 from spanproof.report.source_lines import make_relative
 
 _CONTEXT: Final = 2  # lines
+_MARGIN: Final = 10  # lines around an edit that are compared: well over its context
 
 
 def add_diff(fix: Fix, sources: Sources) -> Fix:
@@ -42,15 +44,52 @@ def _write_diff(module: Module, insertions: tuple[Insertion, ...]) -> str:
     lines = module.lines.copy()
     for line, before, text, removed in reversed(sorted(insertions, key=lambda one: one[:2])):  # noqa: C413 - equal ones too
         lines[line - 1] = before + text + lines[line - 1][len(before) + len(removed) :]
-    if parse(changed := "".join(lines)) is None:
+    edited = sorted({one.line for one in insertions})
+    if not edited or parse("".join(lines[n - 1] for n in _list_affected(module, edited))) is None:
         return ""
-    names = f"a/{module.path}", f"b/{module.path}"
     for n_context in (_CONTEXT, 1):
-        rows = [*unified_diff(module.lines, split_lines(changed), *names, n=n_context)]
-        if all(map(_can_be_shown, rows)):
+        hunks = _list_hunks(module.lines, lines, edited, n_context)
+        rows = [f"--- a/{module.path}\n", f"+++ b/{module.path}\n", *hunks]
+        if hunks and all(map(_can_be_shown, rows)):
             ending = "\n\\ No newline at end of file\n"
             return "".join(row if row.endswith("\n") else row + ending for row in rows)
     return ""
+
+
+def _list_affected(module: Module, edited: list[int]) -> list[int]:
+    """Return these lines, and those of the module's own statements that contain them."""
+    affected = {*edited}
+    for statement in module.tree.body:
+        first = min(one.lineno for one in (statement, *getattr(statement, "decorator_list", ())))
+        own = range(first, get_last_line(statement) + 1)
+        if any(line in own for line in edited):
+            affected.update(own)
+    return sorted(affected)
+
+
+def _list_hunks(old: list[str], new: list[str], edited: list[int], n_context: int) -> list[str]:
+    """Compare only the surroundings of the edited lines, each of which may have become several."""
+    stretches: list[slice] = []
+    for line in edited:
+        start = max(line - _MARGIN, 0)
+        if stretches and start <= stretches[-1].stop:
+            start = stretches.pop().start
+        stretches.append(slice(start, line + _MARGIN))
+    rows: list[str] = []
+    n_added = 0
+    for stretch in stretches:
+        before, after = old[stretch], split_lines("".join(new[stretch]))
+        own = [*unified_diff(before, after, n=n_context)][2:]  # without the files' names
+        rows += (_shift(row, stretch.start, stretch.start + n_added) for row in own)
+        n_added += len(after) - len(before)
+    return rows
+
+
+def _shift(row: str, n_old: int, n_new: int) -> str:
+    """Add to the numbers of the lines, if it is the head of a hunk."""
+    if not (head := re.fullmatch(r"@@ -(\d+)(\S*) \+(\d+)(\S*) @@\n", row)):
+        return row
+    return f"@@ -{int(head[1]) + n_old}{head[2]} +{int(head[3]) + n_new}{head[4]} @@\n"
 
 
 def _can_be_shown(row: str) -> bool:

@@ -18,7 +18,6 @@ from spanproof.findings.fixes import Call, Edit
 from spanproof.report.diffs.classes import list_handed, list_selections, list_single_objects
 from spanproof.report.diffs.edits import find_call, find_query
 from spanproof.report.diffs.modules import (
-    FUNCTIONS,
     Module,
     find_module,
     get_last_line,
@@ -128,10 +127,8 @@ def _find_reach(module: Module, line: int) -> ast.AST:
     """A library passes the query of a class, or of its `get_queryset`, to all its methods."""
     scopes = [
         node
-        for node in ast.walk(module.tree)
-        if isinstance(node, (ast.ClassDef, *FUNCTIONS))
-        and node.name != "get_queryset"
-        and node.lineno <= line <= get_last_line(node)
+        for node in module.scopes
+        if node.name != "get_queryset" and node.lineno <= line <= get_last_line(node)
     ]
     return scopes[-1] if scopes else module.tree
 

@@ -112,7 +112,7 @@ def _is_of_session(node: ast.Call, edit: Edit) -> bool:
 
 def _list_twins(module: Module, node: ast.expr) -> list[ast.expr]:
     """If its function returns that query, list the other returns that begin theirs in that way."""
-    for function in (one for one in ast.walk(module.tree) if isinstance(one, FUNCTIONS)):
+    for function in module.list_functions_at(node.lineno):
         inner = [*ast.walk(function)]
         results = [one.value for one in inner if isinstance(one, ast.Return) and one.value]
         if node in results and not any(isinstance(one, FUNCTIONS) for one in inner[1:]):
@@ -219,7 +219,7 @@ def _extend_shortcut(
 
 
 def _add_method(module: Module, edit: Edit, line: int) -> list[Insertion]:
-    classes = (node for node in ast.walk(module.tree) if isinstance(node, ast.ClassDef))
+    classes = (node for node in module.scopes if isinstance(node, ast.ClassDef))
     found = [node for node in classes if node.name == edit.name.rpartition(".")[2]]
     if len(found) != 1 or (owner := found[0]).lineno != line:
         return []

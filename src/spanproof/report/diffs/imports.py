@@ -43,12 +43,11 @@ def provide_names(
     """Return how to spell each name at this line and the imports to add, or None if unsure."""
     if len({name for home, name in wanted if home}) < len(wanted):
         return None
-    nodes = [*ast.walk(module.tree)]
     scope = _read_scope(module, line)
     spellings, missing = {}, dict[str, list[str]]()
     for home, name in wanted:
         if not (spelling := _find_spelling(module, scope.visible, home, name)):
-            spelling = f"{name}Model" if _is_taken(nodes, home, name) else name
+            spelling = f"{name}Model" if _is_taken(module, home, name) else name
             clause = name if spelling == name else f"{name} as {spelling}"
             missing.setdefault(home, []).append(clause)
         spellings[name] = spelling
@@ -61,9 +60,7 @@ def provide_names(
 
 
 def _read_scope(module: Module, line: int) -> _Scope:
-    kinds = ast.FunctionDef, ast.AsyncFunctionDef
-    functions = (node for node in ast.walk(module.tree) if isinstance(node, kinds))
-    body = next((f.body for f in functions if f.body[0].lineno <= line <= get_last_line(f)), [])
+    body = next((f.body for f in module.list_functions_at(line) if f.body[0].lineno <= line), [])
     at_top, local = _list_imports_above(module.tree.body, line), _list_imports_above(body, line)
     # An import further down in the function makes its name local to all of that.
     inner = _list_imports([node for statement in body for node in ast.walk(statement)])
@@ -118,7 +115,7 @@ def _find_spelling(module: Module, imports: list[_Import], home: str, name: str)
     for one in imports:
         if one.name == name and _is_within(home, one.source):
             return one.bound
-    used = {ast.unparse(n) for n in ast.walk(module.tree) if getattr(n, "attr", "") == name}
+    used = {ast.unparse(n) for n in module.names.get(name, ()) if isinstance(n, ast.Attribute)}
     for one in imports:
         whole, spelling = f"{one.source}.{one.name}".strip("."), f"{one.bound}.{name}"
         if f".{home}".endswith(f".{whole}") or (_is_within(home, whole) and spelling in used):
@@ -126,11 +123,11 @@ def _find_spelling(module: Module, imports: list[_Import], home: str, name: str)
     return ""
 
 
-def _is_taken(nodes: list[ast.AST], home: str, name: str) -> bool:
+def _is_taken(module: Module, home: str, name: str) -> bool:
     """Whether the name may mean something else. An import for type checkers means the same."""
-    if sources := [one.source for one in _list_imports(nodes) if one.bound == name]:
+    if sources := [one.source for one in _list_imports(module.imports) if one.bound == name]:
         return not all(_is_within(home, source) for source in sources)
-    return any(name in (getattr(node, "id", ""), getattr(node, "name", "")) for node in nodes)
+    return name in module.identifiers
 
 
 def _find_neighbour(imports: list[_Import], home: str) -> ast.stmt | None:

@@ -9,7 +9,7 @@ from itertools import pairwise
 from typing import Final, NamedTuple
 
 from spanproof.findings.fixes import Insertion
-from spanproof.report.diffs.modules import FUNCTIONS, Module, get_last_line, name_node
+from spanproof.report.diffs.modules import Module, get_last_line, name_node
 
 _COMPREHENSIONS: Final = (ast.ListComp, ast.SetComp, ast.DictComp)
 _LEAVING: Final = (ast.Break, ast.Continue, ast.Raise, ast.Return, ast.Yield, ast.YieldFrom)
@@ -49,9 +49,7 @@ class Loop(NamedTuple):
 
 def find_loop(module: Module, line: int) -> Loop | None:
     """Return the only loop that begins at this line, or whose comprehension has it."""
-    functions = (node for node in ast.walk(module.tree) if isinstance(node, FUNCTIONS))
-    around = [one for one in functions if one.lineno <= line <= get_last_line(one)]
-    if not around:
+    if not (around := module.list_functions_at(line)):
         return None
     function = around[-1]
     parents = {child: one for one in ast.walk(function) for child in ast.iter_child_nodes(one)}

@@ -6,9 +6,10 @@ import ast
 import re
 import warnings
 from collections.abc import Iterator
-from functools import lru_cache
+from dataclasses import dataclass
+from functools import cached_property, lru_cache
 from pathlib import Path
-from typing import Final, NamedTuple, cast
+from typing import Final, cast
 
 from spanproof.findings.fixes import Insertion
 
@@ -18,16 +19,49 @@ FUNCTIONS: Final = (ast.FunctionDef, ast.AsyncFunctionDef)
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 
-class Module(NamedTuple):
+@dataclass(frozen=True, eq=False)
+class Module:
     """`path` is relative to the project, and the `lines` have their endings.
 
-    `names` has the nodes that bind or use each name, and each attribute.
+    `names` has the nodes that bind or use each name, and each attribute. What takes a pass over
+    the whole file is kept, since a large module may have hundreds of findings.
     """
 
     path: str
     lines: list[str]
     tree: ast.Module
     names: dict[str, list[ast.AST]]
+
+    @cached_property
+    def scopes(self) -> list[Function | ast.ClassDef]:
+        """Its functions and classes, the outer ones first."""
+        return [one for one in ast.walk(self.tree) if isinstance(one, (ast.ClassDef, *FUNCTIONS))]
+
+    @cached_property
+    def imports(self) -> list[ast.AST]:
+        return [one for one in ast.walk(self.tree) if isinstance(one, ast.Import | ast.ImportFrom)]
+
+    @cached_property
+    def identifiers(self) -> set[str]:
+        """The names of its variables and definitions, and of all that it imports."""
+        return {getattr(one, "id", "") or getattr(one, "name", "") for one in ast.walk(self.tree)}
+
+    @cached_property
+    def text(self) -> str:
+        return "".join(self.lines)
+
+    @cached_property
+    def _quote(self) -> str:
+        return "'" if self.text.count("('") > self.text.count('("') else '"'
+
+    @cached_property
+    def _ending(self) -> str:
+        return "\r\n" if "\r\n" in self.text else "\n"
+
+    def list_functions_at(self, line: int) -> list[Function]:
+        """The outer ones first."""
+        around = (one for one in self.scopes if one.lineno <= line <= get_last_line(one))
+        return [one for one in around if isinstance(one, FUNCTIONS)]
 
     def insert_after(self, node: ast.expr | ast.keyword, text: str) -> Insertion:
         line = get_last_line(node)
@@ -47,10 +81,7 @@ class Module(NamedTuple):
 
     def _insert(self, line: int, before: str, text: str) -> Insertion:
         """The text gets the file's own quotes and line ending."""
-        source = "".join(self.lines)
-        if source.count("('") > source.count('("'):
-            text = text.replace('"', "'")
-        return Insertion(line, before, text.replace("\n", "\r\n") if "\r\n" in source else text)
+        return Insertion(line, before, text.replace('"', self._quote).replace("\n", self._ending))
 
 
 def get_last_line(node: ast.stmt | ast.expr | ast.keyword) -> int:

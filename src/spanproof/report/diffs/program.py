@@ -103,7 +103,7 @@ class Program:
         """Return the nodes with the name of a module's variable, or with one that imports it."""
         found: list[ast.AST] = []
         for module in self._parse_with(near, self._sources.search(rf"{name}\b")):
-            renaming = re.findall(rf"\b{name} as (\w+)", "".join(module.lines))
+            renaming = re.findall(rf"\b{name} as (\w+)", module.text)
             found += [one for own in (name, *renaming) for one in module.names.get(own, ())]
         return found
 

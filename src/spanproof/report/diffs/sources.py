@@ -9,7 +9,6 @@ from pathlib import Path
 from stat import S_ISREG
 from typing import Final, NamedTuple
 
-from spanproof.report.diffs.modules import BYTES_MAX
 from spanproof.report.project.files import read_change_time
 from spanproof.report.project.layouts import walk_folders
 
@@ -75,11 +74,11 @@ class Sources:
 def _read_files(project: Path, stamps: tuple[tuple[str, int, int], ...]) -> _Files:
     files = _Files({}, {}, set(), {})
     for path, _changed_ns, _size in stamps:
-        with suppress(OSError), (project / path).open("rb") as file:
-            files.data[path] = file.read(BYTES_MAX)
-            files.names.update(path.removesuffix(".py").split("/"))
-            for name in {
-                *re.findall(rb"\w+", b" ".join(re.findall(_DEFINITION, files.data[path])))
-            }:
-                files.definitions.setdefault(name, []).append(path)
+        try:
+            data = files.data[path] = (project / path).read_bytes()
+        except OSError:  # it may have what is looked for
+            raise UnfollowedError from None
+        files.names.update(path.removesuffix(".py").split("/"))
+        for name in {*re.findall(rb"\w+", b" ".join(re.findall(_DEFINITION, data)))}:
+            files.definitions.setdefault(name, []).append(path)
     return files
