@@ -65,8 +65,8 @@ def test_a_request_has_its_records_and_prints_the_same(probe, python, tmp_path):
     assert (status, out, re.sub(hook, "", err) if python != sys.executable else err) == alone
     assert probe.read_unseen() == []
     first, second = probe.read_spans(SERVER)
-    lazy, long, shared, failed, *many, dropped, late = records = probe.read_logs()
-    assert [one["spanId"] for one in records] == [first["spanId"]] * 4 + [second["spanId"]] * 1002
+    lazy, long, shared, failed, *many, dropped, late, crash = records = probe.read_logs()
+    assert [one["spanId"] for one in records] == [first["spanId"]] * 4 + [second["spanId"]] * 1003
     assert lazy == lazy | {
         "text": "by the last resort lazy",
         "logger": "shop",
@@ -82,6 +82,6 @@ def test_a_request_has_its_records_and_prints_the_same(probe, python, tmp_path):
     assert "secret" not in json.dumps(records)
     assert [one["text"] for one in many] == [*map(str, range(1000))]
     assert "over 1,000 records" in dropped["text"]
-    assert late["text"] == "late"
+    assert (late["text"], crash["exception.type"]) == ("late", "KeyError")
     assert first["status"]["message"].startswith("OperationalError: (sqlite3.")
     assert second["status"]["message"] == "KeyError: 'b'"
