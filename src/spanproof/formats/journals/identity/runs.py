@@ -129,6 +129,9 @@ def _choose_division(lives: dict[str, list[_Life]], unnamed: list[Entry]) -> _Di
         moved = {n: [x.move(offsets_ns.get(x.clock, 0)) for x in own] for n, own in lives.items()}
         return _Division(list(chain(*moved.values())), list(_number_runs(moved, unnamed)))
 
+    undivided = _Division(list(chain(*lives.values())), [])
+    if len({life.clock for life in undivided.lives}) > 1 and not _list_at_odds(undivided.lives):
+        return undivided  # only a clock could make it seem to begin anew
     best = divide({})
     at_odds = _list_at_odds(best.lives)
     for offsets_ns in _guess_offsets(best.lives, at_odds):
