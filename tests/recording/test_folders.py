@@ -9,6 +9,7 @@ from tests.support.otlp_spans import make_span, to_request
 
 import spanproof
 from spanproof import TraceError, UsageError, Verdict
+from spanproof.formats.readers import read_file
 from spanproof.recording.files import expand
 
 SPAN = make_span(1, 1, "web", "a", 1_700_000_000 * 10**9, 5)
@@ -93,9 +94,31 @@ def test_vector_clocks_after_other_text_are_no_pass(folder, text, verdict):
     assert check(folder) is verdict
 
 
+@pytest.mark.parametrize(
+    ("name", "verdict"), [("b.log", Verdict.UNKNOWN), ("notes.txt", Verdict.HOLDS)]
+)
+def test_a_log_whose_only_spans_are_broken_is_no_pass(folder, name, verdict):
+    (folder / name).write_text(PREAMBLE + "INFO " + json.dumps(to_request([SPAN]))[:-20] + "\n")
+    assert check(folder) is verdict
+    (folder / name).write_text(PREAMBLE + f'INFO {{"traceId": "{"a" * 32}"}}\n')
+    assert check(folder) is Verdict.HOLDS
+
+
 def test_the_advice_on_late_vector_clocks_works(folder):
     (log := folder / "b.log").write_text(PREAMBLE * 5000 + CLOCKS)
     with pytest.raises(TraceError, match="--log-regex"):
         spanproof.check(log, names=False)
     pattern = r"(?P<host>\S+) (?P<clock>\{.*\})\n(?P<event>.*)"
     assert len(spanproof.read(log, log_regex=pattern)) == 2
+
+
+@pytest.mark.parametrize("n_later", [1999, 2000])
+def test_the_end_of_a_servers_log_is_found_before_any_number_of_other_lines(tmp_path, n_later):
+    lines = [
+        "etcd-a  | 2026-01-02T03:04:05Z a1 became follower at term 4",
+        "etcd-a  | 2026-01-02T03:09:05Z still serving",
+        *["web-1  | 2026-01-02T03:09:06Z a request"] * n_later,
+    ]
+    (log := tmp_path / "compose.log").write_text("\n".join(lines) + "\n")
+    entries = read_file(str(log)).server_log.entries
+    assert [one.message.line for one in entries if one.message.server == "etcd-a"] == [1, 2]

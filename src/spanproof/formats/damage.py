@@ -21,6 +21,7 @@ _HEAD: Final = 4096
 _SIGNATURE_MAX: Final = 8  # a shorter file may have been cut within its format's signature
 _PACKED: Final = (".gz", ".zst")
 _OF_JSON: Final = (".json", ".jsonl", ".ndjson")
+_OF_LOGS: Final = (".log", ".out", ".err")
 _OF_BINARIES: Final = (".pb", ".binpb", ".otlp", ".parquet", ".segment", *_PACKED)
 # An application's log has the ids of traces too, but none of these keys.
 _KEY: Final = re.compile(
@@ -28,6 +29,7 @@ _KEY: Final = re.compile(
     rb'|operationName|processID|localEndpoint|SpanName|SpanContext|parentObservationId)"\s*+:'
 )
 _ID: Final = re.compile(rb'(?i)"(?:trace|span)_?id"\s*+:')
+_WHOLE_ID: Final = re.compile(rb'"traceI[dD]" ?: ?"[0-9a-f]{32}"')
 # OTLP's `Span` begins with the trace's id and its own. Source: opentelemetry-proto, trace.proto.
 _MESSAGE: Final = re.compile(rb"(?s)\n\x10.{16}\x12\x08.{8}")
 _ROW: Final = re.compile(  # of ClickHouse's `otel_traces`
@@ -60,6 +62,8 @@ def classify_refusal(refusal: TraceError, source: Source) -> TraceError:
         return TraceError(*refusal.args)
     if _has_lost_beginning(data, head):
         return TraceError(LOST_BEGINNING, "byte 0", _HINT)
+    if name.endswith(_OF_LOGS) and _has_spans(data):  # the refusal says what is wrong with them
+        return TraceError(*refusal.args)
     if may_be_text(data) and (event := _CLOCKED.search(data.data)):
         found = "events with vector clocks, after too much other text"
         hint = "remove that text, or describe an event with --log-regex"
@@ -75,6 +79,11 @@ def begins_within_json(data: Bytes) -> bool:
         if tokens and _LAST_TOKEN.fullmatch(head, tokens.end()) and _is_unopened(tokens[0]):
             return b'":' in head
     return False
+
+
+def _has_spans(data: Bytes) -> bool:
+    """Whether a whole id and a key of traces show that this text has more than a quotation."""
+    return bool(_WHOLE_ID.search(data.data) and _KEY.search(data.data))
 
 
 def _is_named_as_trace(data: Bytes, head: bytes, name: str) -> bool:

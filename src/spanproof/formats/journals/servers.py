@@ -30,7 +30,7 @@ _SIEVE: Final = (
     rf"{_LOOKALIKES.sieve}|{panics.SIEVE}|\bterm\b|newRaft|{hashicorp.SIEVE}"
     rf'|{phrases.SIEVE}|\{{".*[^}}]$'
 )
-_LAST_LINES: Final = 2000  # among which the end of each server's log is looked for
+_LAST_LINES: Final = 2000  # in which servers without a line about Raft are looked for too
 
 
 class ServerLog(NamedTuple):
@@ -128,8 +128,12 @@ def _add_times(entries: list[Entry], numbered: Sequence[tuple[int, str]], path: 
     for entry, time in zip(entries, times, strict=True):
         entry.time_ns = time.ns if time and time.style == style else 0
     ends: dict[str, Entry] = {}
-    for number, line in reversed(numbered[-_LAST_LINES:]):
+    known = {entry.message.server for entry in entries if entry.time_ns}
+    for nth, (number, line) in enumerate(reversed(numbered)):
+        if nth >= _LAST_LINES and known <= ends.keys():
+            break
         server = server_of(line)
-        if server not in ends and (time := time_of(line)) and time.style == style:
+        is_wanted = server not in ends and (nth < _LAST_LINES or server in known)
+        if is_wanted and (time := time_of(line)) and time.style == style:
             ends[server] = Entry(path, message_of(number, line), time.ns, (Phrase(Shows.END),))
     return [*entries, *ends.values()]
