@@ -327,7 +327,8 @@ def _survey_rows(
     querying = {(service, Operation(requests, row).request) for row in examples}
     starts = requests.start[is_own & requests.attributes.own_statement.present]
     later = starts > moment.since, (starts > moment.time) & (starts < moment.until)
-    return _Survey(held, doubtful, querying, *({service} if one.any() else set() for one in later))
+    served, served_meanwhile = ({service} if one.any() else set() for one in later)
+    return _Survey(held, doubtful, querying, served, served_meanwhile)
 
 
 def _describe_held(requests: Requests, service: str, row: int, age: int, known_by: str) -> _Held:

@@ -23,7 +23,7 @@ from spanproof.topics.processes.collector.balance.telemetry import (
     Subject,
 )
 from spanproof.topics.processes.collector.catalogue import parse_release
-from spanproof.topics.processes.collector.configuration import Configuration
+from spanproof.topics.processes.collector.configuration import Configuration, Mistake, Note
 from spanproof.topics.processes.collector.loading import load
 from spanproof.topics.processes.collector.mistakes import find_broken_graph, mistakes
 from spanproof.topics.processes.lts.sources import ModelError
@@ -77,8 +77,9 @@ def _of_obstacles(config: Configuration | None, *, has_run: bool) -> Iterator[Ga
     """What `spanproof collector` says against a start, unless the other files refute it."""
     if not config or has_run:
         return
-    doubts = (note for note in config.notes if note.may_not_start)
-    for one in (*mistakes(config), *doubts):
+    obstacles: list[Mistake | Note] = [*mistakes(config)]
+    obstacles += (note for note in config.notes if note.may_not_start)
+    for one in obstacles:
         message = f"the configuration may not start: {one.place}: {one.message}"
         yield Gap(message, one.help, uncertain=True)
 
