@@ -258,6 +258,20 @@ def test_a_candidacy_without_a_timeout_is_a_transfer(times_out, cause):
     assert [loss["cause"] for loss in judge(a=a, b=b).leadership[0]["losses"]] == [cause]
 
 
+def test_a_leader_that_lost_its_quorum_has_not_handed_over():
+    state = 'entering {0} state: node="Node at h{1}:7000 [X]" term={2}'.format
+    logs = {1: [(0, "heartbeat timeout reached, starting election: last-leader-addr=")], 2: []}
+    for term in range(2, 10):
+        node, second = 1 + term % 2, 2 * term
+        logs[node] += [
+            (second, state("candidate", node, term)),
+            (second, f"election won: term={term} tally=2"),
+            (second + 1, "failed to contact quorum of nodes, stepping down"),
+            (second + 1, state("follower", node, term)),
+        ]
+    assert "raft.flapping_leader" in judge(a=logs[1], b=logs[2]).counts
+
+
 def test_a_new_member_that_misses_the_forced_node_at_its_start_is_no_other_side():
     d = [(129, MISSES_A), *start(130, "d4", 0, "ad")]
     assert grave(judge(a=FORCED, b=[*B_LEADS, *d], c=follow("c3"))) == []

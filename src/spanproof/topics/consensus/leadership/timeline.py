@@ -270,7 +270,8 @@ class Timeline:
             if transfer and not is_after(transfer, sign, TIMEOUT_NS):
                 begun = self.signs[reign.begin]
                 reign.is_planned = (begun.time_ns, begun.line) < (transfer.time_ns, transfer.line)
-            reign.is_planned |= reign.term in self._handed_terms
+            if sign.shows is not Shows.QUORUM_LOST:  # the leader's own word beats an inference
+                reign.is_planned |= reign.term in self._handed_terms
 
     def _widen(self, at: int, sign: Sign) -> Gap:
         gap = self._gap.get(sign.node)
