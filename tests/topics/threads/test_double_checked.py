@@ -132,6 +132,8 @@ CORRECT = {
         write_twice("not shared", "new = Box()", "new.load()", "shared = new", end="shared.loaded"),
     ),
     "return under the lock": ("shared", dedent(EARLY_RETURN)),
+    "a bare object": ("shared", write_returns("shared", "shared", "shared = object()")),
+    "one for a sentinel": ("marked", write_twice("marked is MISSING", "marked = object()")),
     "two returns": ("shared", RETURNS),
     "two returns, and a use": ("shared", RETURNS + "def get_0(): get(); shared\nget_1 = get_0"),
     "two returns of an item": (
@@ -147,6 +149,11 @@ CORRECT = {
     "rounds": ("shared", GLOBAL + "ROUNDS = 3\ndef reset():\n    global shared\n    shared = None"),
 }
 BROKEN = {
+    "a bare object": (
+        "shared",
+        write_returns("shared", "shared", "shared = object()", again=False),
+    ),
+    "back to a sentinel": ("stock", write_twice("stock is not MISSING", "stock = MISSING")),
     "one test": ("Box.shared", write_get("not Box.shared", "Box.shared = 1", end="Box.shared")),
     "one test of an item": ("cache", write_get("'k' not in cache", "cache['k'] = 1")),
     "one test of a set": ("seen", write_get("'k' not in seen", "seen.add('k')")),

@@ -135,7 +135,9 @@ class DoubleChecks:
         if code < 0:
             return Content.UNKNOWN
         value = self._execution.values[code].as_py()
-        return Content.UNSET if value in _UNSET or value.startswith(_SENTINEL) else Content.SET
+        if value.startswith(_SENTINEL):
+            return Content.BARE
+        return Content.UNSET if value in _UNSET else Content.SET
 
     def _list_changes(self, section: int) -> list[int]:
         """The writes that a critical section's thread makes within it."""

@@ -12,7 +12,7 @@ double_checked.py adds what needs the order of threads.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from enum import Enum, auto
 from itertools import pairwise
 from typing import NamedTuple
@@ -22,7 +22,8 @@ class Content(Enum):
     """What an access read or stored."""
 
     UNKNOWN = auto()  # also of a read that found no such key or attribute
-    UNSET = auto()  # None, False, or a bare `object()`
+    UNSET = auto()  # None or False
+    BARE = auto()  # an `object()`: a mark for "not set", unless it replaces such a value
     SET = auto()  # any other value
     NEW_KEY = auto()  # an unknown value, under a key that the container did not have
 
@@ -52,6 +53,7 @@ class Initialisation(NamedTuple):
 
 def find_initialisations(accesses: Sequence[Access]) -> list[Initialisation]:
     """Return the double-checked writes; none if a second thread wrote under the same lock."""
+    accesses = [*_interpret_bare_objects(accesses)]
     writes = [at for at, access in enumerate(accesses) if access.writes]
     found, last_lock = [], None
     for (previous, at), (_at, following) in pairwise(pairwise([-1, *writes, len(accesses)])):
@@ -63,6 +65,20 @@ def find_initialisations(accesses: Sequence[Access]) -> list[Initialisation]:
         if last_lock is not None and (one := _initialise(write, last_lock, before, after)):
             found.append(one)
     return found
+
+
+def _interpret_bare_objects(accesses: Sequence[Access]) -> Iterator[Access]:
+    """Such an object is the value itself if a thread stores it where it has just found none."""
+    found_none: set[int] = set()  # threads
+    stored = Content.UNSET  # what a bare object in the variable means
+    for access in accesses:
+        if access.writes:
+            stored = Content.SET if access.thread in found_none else Content.UNSET
+        content = stored if access.content is Content.BARE else access.content
+        found_none.discard(access.thread)
+        if not access.writes and content is not Content.SET:
+            found_none.add(access.thread)
+        yield access._replace(content=content)
 
 
 def _find_lock(write: Access, before: Sequence[Access]) -> int | None:
