@@ -34,6 +34,11 @@ HANDLERS = {  # what the handler does, what it interrupts, and the advice
     "lock": ("with lock: pass", "with lock: interrupt()", "take no lock in a signal handler"),
     "event": ("event.set()", "with event._cond: interrupt()", "not even inside an event"),
     "queue": ("items.put(1)", "with items._wlock: interrupt()", "not even inside an event"),
+    "join": (
+        "other = threading.Thread(target=plain.acquire); other.start(); other.join()",
+        "with (plain := threading.Lock()): interrupt()",
+        "do not wait in a signal handler",
+    ),
     "sleeper": (
         "event.set()",
         "threading.Thread(target=interrupt_sleeper).start(); event.wait()",
@@ -94,6 +99,15 @@ def test_a_handler_that_waits_for_another_threads_lock_has_interrupted_no_holder
     main = "t = threading.Thread(target=lock.acquire); t.start(); t.join(); interrupt()"
     program = HANDLER.format(action="with lock: pass", main=main, is_cured=False)
     assert "interrupted" not in report_hang(tmp_path, program, "waits for lock")
+
+
+def test_a_handler_that_joins_under_its_own_lock_should_release_that(tmp_path):
+    action = (
+        "with plain: other = threading.Thread(target=plain.acquire); other.start(); other.join()"
+    )
+    main = "plain = threading.Lock(); interrupt()"
+    program = HANDLER.format(action=action, main=main, is_cured=False)
+    assert "interrupted" not in report_hang(tmp_path, program, "release the lock before you wait")
 
 
 @pytest.mark.parametrize("name", WAITS)

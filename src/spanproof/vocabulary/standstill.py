@@ -105,6 +105,7 @@ class LocalFact(StrEnum):
     FOREIGN_LOOP = "foreign_loop"
     SIGNAL_REENTRY = "signal_reentry"
     SIGNAL_NOTIFIES = "signal_notifies"  # a handler wakes the very wait that it interrupted
+    SIGNAL_WAITS = "signal_waits"  # for a thread that needs a lock of the interrupted code
     FINALISER_REENTRY = "finaliser_reentry"
     NOT_RETURNED = "not_returned"  # the taker of a connection or permit has ended
     HOLDS_ALL = "holds_all"  # the waiter has all connections or permits itself

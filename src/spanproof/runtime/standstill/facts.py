@@ -51,7 +51,7 @@ def list_facts(scene: Scene, waits: Mapping[str, Wait]) -> list[Fact]:
     ]
     for party in scene.standing:
         wait = waits[party.name]
-        sources += _explain_loop(scene, party, wait), explain_reentry(party, wait)
+        sources += _explain_loop(scene, party, wait), explain_reentry(party, waits)
         sources += _explain_pool(party, wait), _explain_start(party, wait)
         sources.append(_explain_kept_lock(party, wait))
     merged: dict[Fact, set[str]] = {}

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextvars import Context
 from functools import cached_property, partial
 from typing import Any, Final, NamedTuple
@@ -47,6 +47,14 @@ class Wait(NamedTuple):
     loop: Any = None  # the event loop that has to run for the wait to end
     needs: Sequence[str] = ()  # resources, as in `vocabulary.interprocess`
     retries_since_ns: int = 0
+
+
+def list_blockers(name: str, waits: Mapping[str, Wait]) -> list[str]:
+    """Return that party, and all for whom it waits, also through others."""
+    found = [name]
+    for one in found:  # grows while it is walked
+        found += [other for other in waits[one].on if other in waits and other not in found]
+    return found
 
 
 class Scene:

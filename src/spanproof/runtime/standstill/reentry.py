@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import signal
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from itertools import pairwise
 from types import FrameType
 from typing import Final
@@ -11,7 +11,7 @@ from typing import Final
 from spanproof.runtime import tasks
 from spanproof.runtime.processes import locks
 from spanproof.runtime.standstill import frames
-from spanproof.runtime.standstill.futures import Wait
+from spanproof.runtime.standstill.futures import Wait, list_blockers
 from spanproof.runtime.standstill.parties import Party
 from spanproof.runtime.tracebacks import is_ours
 from spanproof.vocabulary.standstill import Doing, Fact, LocalFact
@@ -21,23 +21,47 @@ _NOTIFIES: Final = "multiprocessing.synchronize.Condition.notify"
 _SLEEPS: Final = "multiprocessing.synchronize.Condition.wait"
 
 
-def explain_reentry(party: Party, wait: Wait) -> Iterator[Fact]:
+def explain_reentry(party: Party, waits: Mapping[str, Wait]) -> Iterator[Fact]:
     """List the handlers and finalisers on its stack, if it waits for itself."""
+    wait = waits[party.name]
     if wait.doing is Doing.NOTIFY and _is_inside_twice(party.stack, _NOTIFIES, _SLEEPS):
         kind = LocalFact.SIGNAL_NOTIFIES
     elif _holds_its_lock(party, wait):
         kind = LocalFact.SIGNAL_REENTRY
     else:
+        yield from _explain_detour(party, waits)
         return
     for depth, frame in enumerate(party.stack):
-        place = frames.place(party.stack[depth + 1 :])
-        at = f"{place.f_code.co_filename}:{place.f_lineno}" if place else ""
+        at = _name_place(party.stack[depth + 1 :])
         function = tasks.shorten(frame.f_code.co_qualname)
         if name := _find_signal(frame):
             yield Fact(kind, function, name, at, concerns=(party.name,))
         elif frame.f_code.co_name == "__del__" or function == "finalize.__call__":
             function = function.replace("finalize.__call__", "weakref.finalize")
             yield Fact(LocalFact.FINALISER_REENTRY, function, "", at, concerns=(party.name,))
+
+
+def _explain_detour(party: Party, waits: Mapping[str, Wait]) -> Iterator[Fact]:
+    """A handler waits for another thread, which wants a lock of the interrupted code."""
+    others = (waits[name] for name in list_blockers(party.name, waits)[1:])
+    taken = [one.held_at for one in others if one.doing is Doing.LOCK and party.name in one.on]
+    for depth, frame in enumerate(party.stack if taken else ()):
+        # If the handler has taken the lock itself, it can release it before it waits.
+        if (name := _find_signal(frame)) and not _list_lines(party.stack[: depth + 1]) >= {*taken}:
+            function = tasks.shorten(frame.f_code.co_qualname)
+            at = _name_place(party.stack[depth + 1 :])
+            yield Fact(LocalFact.SIGNAL_WAITS, function, name, at, concerns=(party.name,))
+
+
+def _name_place(stack: frames.Stack) -> str:
+    place = frames.place(stack)
+    return f"{place.f_code.co_filename}:{place.f_lineno}" if place else ""
+
+
+def _list_lines(stack: frames.Stack) -> set[str]:
+    """Return all lines of these frames' functions."""
+    codes = (frame.f_code for frame in stack)
+    return {f"{code.co_filename}:{line}" for code in codes for _, _, line in code.co_lines()}
 
 
 def _holds_its_lock(party: Party, wait: Wait) -> bool:

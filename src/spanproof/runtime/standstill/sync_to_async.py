@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from spanproof.runtime.standstill import frames
-from spanproof.runtime.standstill.futures import Scene, Wait
+from spanproof.runtime.standstill.futures import Scene, Wait, list_blockers
 from spanproof.runtime.standstill.parties import Party
 from spanproof.runtime.standstill.requests import SIGNALS
 from spanproof.vocabulary.standstill import Fact, LocalFact
@@ -31,7 +31,7 @@ def list_shared_threads(scene: Scene, waits: Mapping[str, Wait]) -> Iterator[Fac
         queued = [
             n for n, call in calls.items() if n not in own and call.get("executor") in executors
         ]
-        wait, blockers = waits[party.name], _list_blockers(party.name, waits)
+        wait, blockers = waits[party.name], list_blockers(party.name, waits)
         awaited = [name for name in queued if name in blockers]
         if awaited or (queued and wait.doing in SIGNALS and not wait.on):
             yield Fact(LocalFact.THREAD_SENSITIVE, (awaited or queued)[0], concerns=(party.name,))
@@ -42,10 +42,3 @@ def _read(party: Party, function: str) -> dict[str, Any]:
     inside = (frame for frame in party.stack if frames.called(frame) == function)
     variables = next(map(frames.read_variables, inside), {})
     return variables if getattr(variables.get("self"), "_thread_sensitive", False) else {}
-
-
-def _list_blockers(name: str, waits: Mapping[str, Wait]) -> list[str]:
-    found = [name]
-    for one in found:  # grows while it is walked
-        found += [other for other in waits[one].on if other in waits and other not in found]
-    return found

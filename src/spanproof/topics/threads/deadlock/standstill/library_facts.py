@@ -28,6 +28,11 @@ EXPLANATIONS: Final[dict[str, Explanation]] = {
         "call set() or notify() in another thread, and let the signal handler only put an item "
         "into a queue.SimpleQueue for which that thread waits",
     ),
+    LocalFact.SIGNAL_WAITS: Explanation(
+        "{who}() handles {detail}, and interrupted the lock's holder{at}",
+        "do not wait in a signal handler: set a variable, or put an item into a "
+        "queue.SimpleQueue, and leave the waiting to other code",
+    ),
     LocalFact.FINALISER_REENTRY: Explanation(
         "the finaliser {who}() interrupted the lock's holder{at}",
         "take no lock in a finaliser: hand the work over in a queue.SimpleQueue",
