@@ -130,6 +130,35 @@ def test_different_puts_are_different_effects(method, other):
     assert count_effects(sent, sent._replace(headers=[("Date", "later")])) == 1
 
 
+@pytest.mark.parametrize(
+    ("form", "one", "other", "n_effects"),
+    [
+        ('{"at": %s}', "1800000000", "1800000001", 1),
+        ('{"at": %s}', "1800000000.25", "1800000000.5", 1),
+        ('{"at": %s}', "1800000000250", "1800000000500", 1),
+        ('{"at": "2027-01-10T%sZ"}', "07:59:59.5", "08:00:00", 1),
+        ("at=2027-01-10+07%%3A00%%3A%s", "01", "02", 1),
+        ('{"at": 1800000000, "count": %s}', "1", "2", 2),
+        ('{"order": %s}', "180000000", "180000001", 2),
+        ('{"day": "2027-01-%s"}', "10", "11", 2),
+    ],
+)
+def test_the_time_in_its_body_makes_no_other_put(form, one, other, n_effects):
+    calls = (Sent("PUT", URL, body=(form % part).encode()) for part in (one, other))
+    assert count_effects(*calls) == n_effects
+
+
+def test_neither_does_a_signature_or_the_boundary_of_its_parts():
+    def upload(mark: str, name: str = "1800000000", content: str = "a") -> Sent:
+        headers = [("Content-Type", f"multipart/form-data; boundary={mark}")]
+        body = f"--{mark}\r\n\r\n{content}\r\n--{mark}--".encode()
+        return Sent("PUT", f"{URL}/{name}?X-Amz-Signature={mark}", headers, body)
+
+    assert count_effects(upload("f00d"), upload("beef")) == 1
+    assert count_effects(upload("f00d"), upload("beef", content="b")) == 2
+    assert count_effects(upload("f00d"), upload("beef", name="1800000001")) == 2
+
+
 GRANT = b"urn:ietf:params:oauth:grant-type:"
 
 

@@ -39,6 +39,13 @@ _KEY_FIELD: Final = (  # in JSON, a form or a query; a dot ends the prefix of an
     rb"""|(?:message)?[_-]?dedup(?:e|lication)?[_-]?(?:id|key))"""
     rb"""(?:"\s*:\s*(?!\s|null)"?|=)([^"&,}]+)"""
 )
+_BOUNDARY: Final = r'(?i)boundary="?([^";]+)'  # which clients draw at random: RFC 2046, 5.1.1
+_TIME: Final = (  # of ISO 8601, or since 1970 in seconds down to nanoseconds; also in a form
+    rb"\d{4}-\d\d-\d\d(?:[T +]|%20)\d\d(?:(?::|%3A)\d\d){1,2}(?:\.\d+)?"
+    rb"|(?<![\w.])(?:1[6-9]|2[01])\d{8}(?:\d{3}){0,3}(?:\.\d+)?(?!\w)"
+)
+# The fields of a signed URL that follow the clock, at S3, Google Cloud Storage and Azure Storage.
+_SIGNING: Final = r"(?i)(?:x-(?:amz|goog)-(?:date|signature)|expires|signature|sig|s[et])="
 _LOGIN: Final = (  # with what the client keeps, unlike a code that is used up
     rb'grant_type(?:=|"\s*:\s*")(?:client_credentials|password'
     rb'|urn:ietf:params:oauth:grant-type:(?:jwt-bearer|saml2-bearer|token-exchange))(?:["&]|$)'
@@ -154,8 +161,18 @@ def find_effect(sent: Sent, exchange: Exchange) -> Effect | None:
         return None
     name, key = f"{sent.method} {name_address(exchange.url)}", _find_key(sent)
     if not key and sent.method in IDEMPOTENT:
-        key = repr((read_url(sent.url), sent.body)).encode()
+        key = _identify_content(sent)
     return KeyedEffect(name, sha256(key).hexdigest()) if key else name
+
+
+def _identify_content(sent: Sent) -> bytes:
+    """Return its address and body, without what differs whenever a client builds the same call."""
+    url, body = read_url(sent.url), sent.body
+    query = [pair for pair in url.query.split("&") if not re.match(_SIGNING, pair)]
+    for name, value in sent.headers:
+        if name.lower() == "content-type" and (boundary := re.search(_BOUNDARY, value)):
+            body = body.replace(boundary[1].encode(), b"")
+    return repr((url[:3], query, re.sub(_TIME, b"", body))).encode()
 
 
 def _is_repeatable_login(sent: Sent) -> bool:
