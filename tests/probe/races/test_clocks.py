@@ -70,6 +70,25 @@ def test_so_is_the_clock_of_sqlite(now):
     assert (count_days(moment), texts) == (-400, ["now", "CURRENT_DATE"])
 
 
+@pytest.mark.parametrize(
+    "sql",
+    [
+        "SELECT CURRENT_TIMESTAMP",
+        "select distinct date('now', '-1 day'), a, max(a, current_date) from t order by 1;",
+        "SELECT current_date AS today, time('now') moment, (SELECT current_date), ',' FROM t",
+        "SELECT * FROM t, (SELECT 1, current_date AS b) WHERE a IN (1, current_date)",
+        "INSERT INTO t VALUES (current_date), (time('now')) RETURNING a, datetime('now')",
+        "UPDATE t SET a = current_date, a = date('now')",
+    ],
+)
+def test_the_columns_of_sqlite_keep_their_names(sql):
+    with closing(sqlite3.connect(":memory:")) as connection:
+        connection.execute("CREATE TABLE t (a)")
+        shifted = shift_statement(sql, Route(SQLITE, ""), SHIFT_NS)
+        assert shifted != sql
+        assert connection.execute(shifted).description == connection.execute(sql).description
+
+
 @pytest.mark.integration
 def test_so_is_the_clock_of_postgres(postgres_folder):
     import psycopg

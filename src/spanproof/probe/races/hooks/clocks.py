@@ -34,6 +34,12 @@ _OF_SQLITE: Final = re.compile(
     rf"""(?isx) (?P<now> \b(?:date|time|datetime|julianday|unixepoch|strftime) \( (?:'[^']*',\s*)?
         'now' | (?<![\w.]) current_(?:timestamp|date)\b ) | {_SKIPPED}"""
 )
+_OF_COLUMNS: Final = re.compile(
+    rf"""(?isx) (?P<mark> [(),;] | \Z | \b(?:select(?:\s+distinct)? | returning | from | where
+        | union | except | intersect | group | order | limit)\b )
+        | \[[^]]*] | `[^`]*` | {_SKIPPED}"""
+)
+_WITHOUT_ALIAS: Final = r"(?i)(?:\)|\bcurrent_(?:timestamp|date))$"
 
 _callbacks: Final[list[object]] = []  # C keeps only their addresses
 
@@ -91,9 +97,9 @@ def shift_statement(statement: Any, route: Route | None, shift_ns: int) -> Any:
     if not _reads_clock(statement, route.system):
         return statement
     amount = f"'{shift_ns / 1e9:+.6f} seconds'"
-    pattern, shift = (
-        (_OF_SQLITE, _shift_sqlite) if route.system == SQLITE else (_OF_POSTGRES, _shift)
-    )
+    pattern, shift = _OF_POSTGRES, _shift
+    if route.system == SQLITE:
+        pattern, shift, statement = _OF_SQLITE, _shift_sqlite, _keep_names(statement)
     return pattern.sub(
         lambda match: shift(match[0], amount) if match["now"] else match[0], statement
     )
@@ -115,6 +121,25 @@ def _shift(now: str, amount: str) -> str:
     if now.lower() == "current_date":
         shifted = f"CAST(now() + interval {amount} AS date)"
     return f"(CASE WHEN true THEN {shifted} ELSE {now} END)"
+
+
+def _keep_names(statement: str) -> str:
+    """SQLite names a column by its text, so one that reads the clock gets that as its alias."""
+    depth, start, aliases = 0, None, []
+    for match in _OF_COLUMNS.finditer(statement):
+        mark = match["mark"]
+        depth += {"(": 1, ")": -1}.get(mark, 0)
+        if depth or mark in (None, ")"):
+            continue
+        column = "" if start is None else statement[start : match.start()].strip()
+        has_parameter = re.search("%[s(]", column.replace("%%", ""))  # Django would fill in two
+        if re.search(_WITHOUT_ALIAS, column) and _reads_clock(column, SQLITE) and not has_parameter:
+            aliases.append((match.start(), column.replace('"', '""')))
+        goes_on = mark == "," and start is not None
+        start = match.end() if goes_on or mark.lower().startswith(("select", "return")) else None
+    for end, name in reversed(aliases):
+        statement = f'{statement[:end]} AS "{name}" {statement[end:]}'
+    return statement
 
 
 def _shift_sqlite(now: str, amount: str) -> str:
