@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
-from spanproof.calls.requests import Requests, subtree_maxima
+from spanproof.calls.forests import subtree_maxima
+from spanproof.calls.requests import Requests
 from spanproof.calls.routes import name_requests
 from spanproof.table.grouping import mask_of, rows_where
 from spanproof.vocabulary.habits import LONG_POLL

@@ -16,7 +16,8 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
-from spanproof.calls.requests import Requests, find_tops
+from spanproof.calls.forests import find_tops
+from spanproof.calls.requests import Requests
 from spanproof.table.grouping import mask_of, rows_where
 from spanproof.table.hashes import hash_columns
 from spanproof.table.texts import Texts

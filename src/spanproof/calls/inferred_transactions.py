@@ -24,7 +24,8 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask, is_among
-from spanproof.calls.requests import Requests, find_tops
+from spanproof.calls.forests import find_tops
+from spanproof.calls.requests import Requests
 from spanproof.calls.transactions import Act, Transaction, find_access, find_control
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.vocabulary.attributes import THREAD_ID

@@ -102,8 +102,9 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask, is_among
+from spanproof.calls.forests import find_tops
 from spanproof.calls.keys import Basis, Keys, find_keys, number_targets
-from spanproof.calls.requests import Requests, find_tops
+from spanproof.calls.requests import Requests
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.table.indexing import take
 from spanproof.vocabulary.otlp import SpanKind

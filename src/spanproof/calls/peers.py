@@ -15,7 +15,8 @@ import numpy as np
 
 from spanproof.arrays import Int32, Mask
 from spanproof.calls.errors import read_callees
-from spanproof.calls.requests import Requests, subtree_maxima
+from spanproof.calls.forests import subtree_maxima
+from spanproof.calls.requests import Requests
 from spanproof.table.grouping import mask_of, rows_where
 from spanproof.table.texts import Style, Texts, combine_texts, encode_texts, list_distinct
 from spanproof.vocabulary.otlp import SpanKind

@@ -8,7 +8,8 @@ from functools import cached_property
 import numpy as np
 
 from spanproof.arrays import Int32, Integers, distinct
-from spanproof.calls.requests import Requests, find_tops
+from spanproof.calls.forests import find_tops
+from spanproof.calls.requests import Requests
 from spanproof.calls.routes import name_requests
 from spanproof.findings.rates import LISTED_MAX, Entered, Members, Receiver, Route
 from spanproof.table.grouping import Groups

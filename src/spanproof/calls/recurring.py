@@ -23,7 +23,8 @@ from spanproof.arrays import Int32, Int64, Mask, is_in
 from spanproof.calls.attributes import WEBSOCKET
 from spanproof.calls.costs import are_long_polls
 from spanproof.calls.failing import read_attempt_numbers
-from spanproof.calls.requests import Requests, find_tops, subtree_maxima
+from spanproof.calls.forests import find_tops, subtree_maxima
+from spanproof.calls.requests import Requests
 from spanproof.calls.responses import find_websockets
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.table.hashes import hash_columns

@@ -11,7 +11,8 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32
-from spanproof.calls.requests import Requests, find_tops
+from spanproof.calls.forests import find_tops
+from spanproof.calls.requests import Requests
 from spanproof.table.texts import MASK, Style
 from spanproof.vocabulary.calls import RPC_METHOD, RPC_SERVICE
 from spanproof.vocabulary.otlp import SpanKind

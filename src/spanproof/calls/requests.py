@@ -22,8 +22,9 @@ import numpy as np
 from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.calls.attributes import CallAttributes
 from spanproof.calls.delays import Delays
+from spanproof.calls.entries import cut_requests, find_handlers
+from spanproof.calls.forests import find_tops, subtree_maxima
 from spanproof.calls.hashes import SpanHashes
-from spanproof.calls.intruders import are_intruders
 from spanproof.calls.open_spans import shorten_open_spans
 from spanproof.calls.racing import has_holds, measure_holds
 from spanproof.calls.services import SERVICES, Service, name_services
@@ -43,26 +44,7 @@ from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import MS
 
 DURATION_MAX_NS: Final = 2**55  # over a year: a wrong time, which products must not overflow on
-_LAYERS_MAX: Final = 4  # passes that look for second layers
 _WRAPPER_NS: Final = 2 * MS  # by which a wrapper may outlast its call; or by a tenth
-
-
-def find_tops(parent: Int32) -> tuple[Int32, Int32]:
-    """Return the root and the depth of each row, given parents without cycles. O(n)."""
-    from spanproof.kernels.requests import climb
-
-    top, depth = np.full(parent.size, -1, np.int32), np.empty(parent.size, np.int32)
-    climb(parent, top, depth)
-    return top, depth
-
-
-def subtree_maxima(parent: Int32, values: Integers | Mask) -> Int64:
-    """For each row the greatest value at or below it. O(n)."""
-    from spanproof.kernels.requests import raise_maxima
-
-    maxima = values.astype(np.int64)
-    raise_maxima(parent, np.zeros(parent.size, np.int32), maxima)
-    return maxima
 
 
 def _correct_kinds(kind: Int32, attributes: CallAttributes, parent: Int32) -> Int32:
@@ -262,73 +244,11 @@ class Requests(Timeline, Remembering):
 
     @cached_property
     def _handlers(self) -> Int32:
-        """INTERNAL spans that describe an incoming HTTP request.
-
-        ASGI instrumentation makes a request INTERNAL when a span is current.
-        """
-        attributes = self.attributes
-        rows = rows_where(attributes.method.present & (self.kind == SpanKind.INTERNAL))
-        rows = rows[self.ordinary[rows]]
-        if not rows.size:
-            return rows
-        # A route is proof enough. A path is not, since a client of the wrong kind may have one
-        # beside its URL. A span with both needs a client's address, or a child in its process.
-        serves = ~attributes.url.take(rows).present | attributes.client_address.take(rows).present
-        local_parents = self.parent[take(self.process, self.parent) == self.process]
-        serves |= mask_of(local_parents, len(self) + 1)[rows]
-        has_route, has_path = (
-            texts.codes[rows] >= 0 for texts in (attributes.route, attributes.path)
-        )
-        return rows[has_route | (has_path & serves)]
+        return find_handlers(self)
 
     @cached_property
     def _entries(self) -> tuple[Int32, Int32, Mask]:
-        """`local_parent`, `entry` and `is_intruder`: the trees are cut above each request."""
-        parent, is_server = self.parent, self.of_kind(SpanKind.SERVER)
-        in_process = take(self.process, parent) == self.process
-        incoming = is_server | mask_of(self._handlers, len(self))
-        local = in_process & ~(incoming | self.of_kind(SpanKind.CONSUMER))
-        local_parent = np.where(local | self.of_kind(SpanKind.CLIENT), parent, np.int32(-1))
-        entry = find_tops(local_parent)[0]
-        # That cuts too much where a server and its framework both record one request. `nested` has
-        # the rows that may be such second layers. Below a CLIENT span, a process calls itself.
-        nested = rows_where(incoming & in_process & (parent >= 0))
-        nested = nested[(is_server | self.of_kind(SpanKind.INTERNAL))[parent[nested]]]
-        is_intruder = np.zeros(len(self), np.bool_)
-        if not nested.size:
-            return local_parent, entry, is_intruder
-        # Joining a layer gives the layers below it another entry to compare with, so this repeats.
-        for _ in range(_LAYERS_MAX):
-            above = entry[parent[nested]]
-            is_intruder[nested] = incoming[above] & are_intruders(
-                self.identity.table, self.attributes, self, above, parent[nested], nested
-            )
-            layers = incoming[above] & self._are_same_requests(above, nested) & ~is_intruder[nested]
-            if not layers.any():
-                break
-            local_parent[nested[layers]] = parent[nested[layers]]
-            entry, nested = find_tops(local_parent)[0], nested[~layers]
-        return local_parent, entry, is_intruder
-
-    def _are_same_requests(self, outer: Int32, inner: Int32) -> Mask:
-        """Return, for each pair of rows, whether both spans describe one HTTP request.
-
-        Both have a method, the inner one starts before the outer one ends, and their paths are
-        equal. If either lacks a path attribute, it is enough that their routes do not differ.
-        """
-        attributes, both = self.attributes, np.concatenate([outer, inner])
-        # Each array of codes is indexed by [outer or inner, pair], and has −1 for a missing text.
-        method, declared, route = (
-            texts.codes[both].reshape(2, -1)
-            for texts in (attributes.method, attributes.path, attributes.route)
-        )
-        path = attributes.read_paths(both).codes.reshape(2, -1)
-        is_same_path = (path[0] == path[1]) & (path[0] >= 0)
-        lacks_path = declared.min(axis=0) < 0
-        routes_agree = (route[0] == route[1]) | (route.min(axis=0) < 0)
-        are_http = method.min(axis=0) >= 0
-        overlap = self.start[inner] < self.end[outer]
-        return np.asarray(are_http & overlap & (is_same_path | (lacks_path & routes_agree)))
+        return cut_requests(self, self._handlers)
 
     # -- calls
 

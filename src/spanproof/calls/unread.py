@@ -15,7 +15,8 @@ from typing import Any, Final
 import numpy as np
 
 from spanproof.arrays import Mask
-from spanproof.calls.requests import Requests, subtree_maxima
+from spanproof.calls.forests import subtree_maxima
+from spanproof.calls.requests import Requests
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.table.attribute_columns import AttributeColumns

@@ -13,7 +13,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
-from spanproof.calls.requests import subtree_maxima
+from spanproof.calls.forests import subtree_maxima
 from spanproof.diagnosis.why.changes import (
     BEFORE,
     DURING,

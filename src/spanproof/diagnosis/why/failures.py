@@ -13,8 +13,8 @@ from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.calls.accounts import Account
 from spanproof.calls.errors import read_errors
 from spanproof.calls.failing import OUTLASTS, sample_failing_calls
+from spanproof.calls.forests import subtree_maxima
 from spanproof.calls.proxies import count_flags, describe_flag, find_usual_flag
-from spanproof.calls.requests import subtree_maxima
 from spanproof.calls.stack_traces import without_stack_trace
 from spanproof.diagnosis.why.changes import (
     BEFORE,

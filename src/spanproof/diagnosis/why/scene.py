@@ -19,9 +19,9 @@ import numpy as np
 
 from spanproof.arrays import Float64, Int32, Int64, Integers, Mask, is_among
 from spanproof.calls.deliveries import find_deliveries
+from spanproof.calls.forests import find_tops
 from spanproof.calls.messages import are_replies, pair_messages, present_as_calls
 from spanproof.calls.paths import paths_without_waits
-from spanproof.calls.requests import find_tops
 from spanproof.calls.routes import find_own_routes, find_routes
 from spanproof.calls.trees import calls_of
 from spanproof.diagnosis.why.operations import Operations

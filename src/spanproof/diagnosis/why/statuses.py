@@ -12,7 +12,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
-from spanproof.calls.requests import subtree_maxima
+from spanproof.calls.forests import subtree_maxima
 from spanproof.diagnosis.why.changes import MOST, Change, Split, find_dominant, find_only
 from spanproof.diagnosis.why.failures import read_grpc_codes
 from spanproof.diagnosis.why.model import Kind

@@ -19,9 +19,10 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32
+from spanproof.calls.forests import find_tops
 from spanproof.calls.leaks import LATE_MS, find_late, group_mixed
 from spanproof.calls.operation import Operation
-from spanproof.calls.requests import Requests, find_tops
+from spanproof.calls.requests import Requests
 from spanproof.findings import ROWS_MAX, Finding, Harm
 from spanproof.findings.durations import plural, roughly
 from spanproof.findings.harm import Impact

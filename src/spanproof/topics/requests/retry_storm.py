@@ -18,13 +18,14 @@ from spanproof.arrays import Float64, Int32
 from spanproof.calls.accounts import ON_EXPIRED, describe_expired
 from spanproof.calls.costs import are_on_critical_path
 from spanproof.calls.endings import count_expired
+from spanproof.calls.forests import find_tops
 from spanproof.calls.keys import (
     number_targets,
 )
 from spanproof.calls.operation import Operation
 from spanproof.calls.outgoing import LONG_POLL_NS, find_attempts
 from spanproof.calls.pauses import measure_pauses
-from spanproof.calls.requests import Requests, find_tops
+from spanproof.calls.requests import Requests
 from spanproof.findings import ROWS_MAX, Finding
 from spanproof.findings.durations import roughly
 from spanproof.recording import Recording

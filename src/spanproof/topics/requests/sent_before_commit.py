@@ -28,9 +28,10 @@ import numpy as np
 
 from spanproof.arrays import Int32, Mask, is_among
 from spanproof.calls.cache_commands import Action, Command, may_change, read_command, split_words
+from spanproof.calls.forests import find_tops
 from spanproof.calls.inferred_transactions import add_delayed_saves, infer_transactions
 from spanproof.calls.operation import Operation
-from spanproof.calls.requests import Requests, find_tops
+from spanproof.calls.requests import Requests
 from spanproof.calls.statements import is_write
 from spanproof.calls.transactions import (
     Act,

@@ -18,7 +18,8 @@ from typing import NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32
-from spanproof.calls.requests import Requests, find_tops
+from spanproof.calls.forests import find_tops
+from spanproof.calls.requests import Requests
 from spanproof.recording import Recording
 from spanproof.table.grouping import Groups, rows_where
 from spanproof.table.identity import MISSING

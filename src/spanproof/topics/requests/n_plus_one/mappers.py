@@ -20,8 +20,9 @@ import numpy as np
 
 from spanproof.arrays import Int32, Mask
 from spanproof.calls import statements
+from spanproof.calls.forests import find_tops
 from spanproof.calls.keys import Basis, Keys
-from spanproof.calls.requests import Requests, find_tops
+from spanproof.calls.requests import Requests
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.topics.requests.n_plus_one.limits import CALLS
 from spanproof.topics.requests.n_plus_one.relations import LAZY_FETCHES, Fetch, describe_relation

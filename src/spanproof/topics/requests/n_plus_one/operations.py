@@ -17,9 +17,10 @@ import numpy as np
 
 from spanproof.arrays import Int32, Mask
 from spanproof.calls.costs import are_long_polls
+from spanproof.calls.forests import subtree_maxima
 from spanproof.calls.keys import Basis, find_keys
 from spanproof.calls.prepared import FETCHES
-from spanproof.calls.requests import Requests, subtree_maxima
+from spanproof.calls.requests import Requests
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.topics.requests.n_plus_one.designs import repeat_by_design, split_words
 from spanproof.topics.requests.n_plus_one.limits import CALLS, MANY, SHARE, TIME

@@ -21,9 +21,10 @@ from spanproof.calls.costs import are_long_polls
 from spanproof.calls.database_errors import INTEGRITY, are_errors_of
 from spanproof.calls.endings import are_hedged
 from spanproof.calls.errors import RPC_CANCELLED, RPC_UNAVAILABLE
+from spanproof.calls.forests import find_tops
 from spanproof.calls.leaks import are_leaked
 from spanproof.calls.reasons import CANCELLED, EXPECTED, TIMEOUT, reason_of
-from spanproof.calls.requests import Requests, find_tops
+from spanproof.calls.requests import Requests
 from spanproof.calls.retries import are_recovered
 from spanproof.calls.transactions import Act, find_control
 from spanproof.findings import Harm

@@ -13,8 +13,9 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.calls.costs import are_delayed, are_idle
+from spanproof.calls.forests import subtree_maxima
 from spanproof.calls.operation import Operation
-from spanproof.calls.requests import Requests, subtree_maxima
+from spanproof.calls.requests import Requests
 from spanproof.calls.timeline import Timeline
 from spanproof.findings.cases import CaseColumns, Cases
 from spanproof.recording import Recording

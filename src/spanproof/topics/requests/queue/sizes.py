@@ -7,7 +7,8 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64
-from spanproof.calls.requests import Requests, subtree_maxima
+from spanproof.calls.forests import subtree_maxima
+from spanproof.calls.requests import Requests
 from spanproof.recording.steps import Columns
 from spanproof.table.grouping import rows_where
 from spanproof.vocabulary.otlp import SpanKind

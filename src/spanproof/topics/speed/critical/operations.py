@@ -14,8 +14,8 @@ from typing import Final, NamedTuple, TypeVar
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
+from spanproof.calls.forests import subtree_maxima
 from spanproof.calls.gen_ai import GenAi
-from spanproof.calls.requests import subtree_maxima
 from spanproof.table.grouping import mask_of
 from spanproof.table.hashes import hash_columns, hash_texts
 from spanproof.topics.speed.critical.contexts import Operation
