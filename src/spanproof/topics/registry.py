@@ -376,9 +376,11 @@ REVISIONS: Final = {
     # 2: a job that runs in each of several processes. 3: the conventions 1.45, and Nexus.
     "pattern.processed_twice": 3,
     "pattern.poison_message": 2,  # the conventions 1.45, and Nexus
-    # The items of containers that `record --memory` names.
-    **dict.fromkeys(("race.schedulable", "race.sync_preserving", "race.predictable"), 2),
-    **dict.fromkeys(("race.happens_before", "race.lockset"), 2),
+    # 2: the items of containers that `record --memory` names.
+    # 3: a double-checked variable whose value is completed after it was stored.
+    **dict.fromkeys(("race.schedulable", "race.sync_preserving", "race.predictable"), 3),
+    "race.happens_before": 3,
+    "race.lockset": 2,
     "lock.starvation": 2,  # beside a thousand longer waits
     "consistency.session": 2,  # a session that reads its own overwritten write
     "convention.unknown_service": 2,  # spans without any name

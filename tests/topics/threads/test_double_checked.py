@@ -255,6 +255,14 @@ def test_returning_under_the_lock_is_one_note(tmp_path):
     assert finding.code == NOTE
 
 
+@pytest.mark.parametrize(("end", "revision"), [("pass", 3), ("shared.loaded", 1)])
+def test_a_change_after_the_store_is_new_unless_another_thread_reads_it(tmp_path, end, revision):
+    code = write_twice("not shared", "new = shared = Box()", "new.load()", end=end)
+    findings = judge(record(tmp_path, "shared Box.loaded", code, late=True), limit=20).findings
+    errors = [finding for finding in findings if finding.severity is Severity.ERROR]
+    assert {finding.impact.revision for finding in errors} == {revision}
+
+
 def test_a_lock_for_each_thread_is_an_error(tmp_path):
     assert_error(record(tmp_path, "shared", TWO_LOCKS, late=False))
 

@@ -54,8 +54,9 @@ class DoubleChecks:
         self.variable = self._number_variables()  # by location
         self._resizes = cache(self._find_resizes)
 
-    def find(self, racy: Integers, proven: Integers) -> Mask:
-        """Return for each location whether it is double-checked.
+    def find(self, racy: Integers, proven: Integers) -> tuple[Mask, Mask]:
+        """Return for each location whether it is double-checked, and whether it would be but for
+        a change to the new value after it was stored.
 
         `racy`: the locations that are worth a look. `proven`: both accesses of each proven race.
         """
@@ -69,7 +70,11 @@ class DoubleChecks:
             spoilt = {*self._find_other_races(np.array([*found]), every, proven)}
             spoilt.update(self._find_early_publications(every))
             found = {variable: found[variable] for variable in found.keys() - spoilt}
-        return np.isin(self.variable, [*found])
+        completed = [
+            variable for variable in found if any(map(self._is_completed, found[variable]))
+        ]
+        is_completed = np.isin(self.variable, completed)
+        return np.isin(self.variable, [*found]) & ~is_completed, is_completed
 
     def _number_variables(self) -> Int32:
         first: dict[tuple[object, ...], int] = {}
@@ -184,8 +189,7 @@ class DoubleChecks:
         return spoilt
 
     def _find_early_publications(self, found: list[Initialisation]) -> Iterator[int]:
-        """The variables whose writer goes on to change the new value, or what others use without
-        the lock."""
+        """The variables whose writer goes on to change what others use without the lock."""
         execution = self._execution
         changes = {section: self._list_changes(section) for section in {x.section for x in found}}
         changed = np.unique(execution.object[np.concatenate([*changes.values()])])
@@ -197,16 +201,16 @@ class DoubleChecks:
         }
         for write, section, _reads in found:
             own, last = self._statement(write), last_exposed[section]
-            exposes = any(last[statement] > write for statement in last if statement != own)
-            if exposes or self._is_completed(write, changes[section]):
+            if any(last[statement] > write for statement in last if statement != own):
                 yield int(self.variable[execution.object[write]])
 
-    def _is_completed(self, write: int, changes: list[int]) -> bool:
+    def _is_completed(self, one: Initialisation) -> bool:
         """Whether a later change is to an attribute of the class of the value that it stored."""
-        execution = self._execution
+        execution, write = self._execution, one.write
         if (code := int(execution.value[write])) < 0:
             return False
         stored = execution.values[code].as_py().partition(" ")[0]  # runtime/memory.py, `shown`
+        changes = self._list_changes(one.section)
         later = {execution.object[event] for event in changes if event > write}
         names = (execution.variables[at].as_py() for at in later - {execution.object[write]})
         return any(re.match(rf"{re.escape(stored)}#\d+\.", name) for name in names)

@@ -148,4 +148,5 @@ def _told(
     ):
         if witness is not None:
             more = {"witness": witness} if witness else {}
-            yield wording.finding(races.code, event, earlier, events=n_events, **more)
+            revision = search.find_revision(races.code, event)
+            yield wording.finding(races.code, event, earlier, revision, events=n_events, **more)

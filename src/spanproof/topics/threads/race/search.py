@@ -22,7 +22,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Integers
+from spanproof.arrays import Int32, Integers, Mask
 from spanproof.execution import Execution, Op
 from spanproof.guards.budget import check_deadline
 from spanproof.topics.threads.certainty import Certainty
@@ -90,6 +90,7 @@ class Search:
         }
         self._checked: Integers = np.empty(0, np.int64)  # the double-checked locations
         self._has_race = np.zeros(bare.size, bool)  # by location
+        self._later: dict[str, set[int]] = {}  # by code, the events that revision 3 adds
         for pairs in self.found.values():
             self._has_race[execution.object[pairs.event]] = True
         if execution.python.any() and self._has_race.any():
@@ -100,7 +101,9 @@ class Search:
         object_, racy = self._execution.object, np.flatnonzero(self._has_race)
         proven = [pairs for code, pairs in self.found.items() if code != "race.happens_before"]
         accesses = np.concatenate([side for pairs in proven for side in pairs])
-        is_checked = checks.find(racy[self._execution.python[racy]], accesses)
+        is_checked, is_completed = checks.find(racy[self._execution.python[racy]], accesses)
+        if is_completed.any():
+            self._note_later(racy, is_checked | is_completed)
         if not is_checked.any():
             return
         event, earlier = (np.concatenate(side) for side in zip(*self.found.values(), strict=True))
@@ -114,6 +117,19 @@ class Search:
         for code, pairs in self.found.items():
             self.found[code] = Pairs(*(side[~is_checked[object_[pairs.event]]] for side in pairs))
         self.found["race.double_checked"] = Pairs(event[first], earlier[first])
+
+    def _note_later(self, racy: Integers, was_checked: Mask) -> None:
+        """Revision 2 also set apart a variable whose value is completed after it was stored."""
+        for code, pairs in self.found.items():
+            is_later = was_checked[self._execution.object[pairs.event]]
+            if code == "race.happens_before":
+                former = self._clocks.after_reads(racy, np.flatnonzero(was_checked))
+                is_later |= ~np.isin(pairs.event, former.event)
+            self._later[code] = set(pairs.event[is_later].tolist())
+
+    def find_revision(self, code: str, event: int) -> int:
+        """Return the first revision of the rule that is sure to search out this race."""
+        return 3 if event in self._later.get(code, ()) else 1
 
     def _certain(self, pairs: Pairs, *, reordered: bool = False) -> Pairs:
         """Those that nothing missing can have ordered."""

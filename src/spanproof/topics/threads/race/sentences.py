@@ -32,7 +32,7 @@ class RaceFindings:
         self._key, self._heard, self._source = _handovers(execution)
         self._ranges = _ranges(execution, laid)
 
-    def finding(self, code: str, event: int, earlier: int, **more: Any) -> Finding:
+    def finding(self, code: str, event: int, earlier: int, revision: int, **more: Any) -> Finding:
         """The race of two accesses, the later one first; `more` is evidence of its detector."""
         execution, both = self._execution, (event, earlier)
         location = execution.variables[int(execution.object[event])].as_py()
@@ -61,7 +61,7 @@ class RaceFindings:
                 "last_handover": self._handover(event, earlier),
                 **more,
             },
-            impact=Impact(revision=2 if variable else 1),
+            impact=Impact(revision=max(revision, 2 if variable else 1)),
         )
 
     def schedule(self, event: int, until: Int32) -> dict[str, dict[str, int]]:
