@@ -70,6 +70,16 @@ def test_the_causes_in_hashicorp_raft(form, fault, causes, n_cut_off, n_leaders)
     assert "no election and no term" not in report.text()
 
 
+@pytest.mark.parametrize("seconds", [-3600, 40])
+def test_a_wrong_clock_changes_neither_the_cause_nor_the_order_of_transfers(seconds, tmp_path):
+    run = "hashicorp-text/transfers"
+    logs = read_logs(CLUSTERS / run)
+    skewed = logs | {min(logs): set_clock(logs[min(logs)], seconds)}
+    (cluster,) = spanproof.check(lay_out("a file each", skewed, tmp_path / "logs")).leadership
+    assert cluster["losses"] == sorted(cluster["losses"], key=lambda loss: loss["term"])
+    assert [loss["cause"] for loss in cluster["losses"]] == ["transfer"] * 4
+
+
 @pytest.mark.extended
 @pytest.mark.parametrize("layout", LAYOUTS)
 @pytest.mark.parametrize("run", RUNS)

@@ -64,7 +64,15 @@ def list_losses(timeline: Timeline) -> list[dict[str, Any]]:
     reigns = sorted([*timeline.reigns, *_find_implied(timeline)], key=lambda reign: reign.begin)
     chosen = (_choose_view(timeline, views) for views in _group_views(timeline, reigns))
     lost = sorted(filter(None, chosen), key=lambda reign: reign.end or 0)
+    if _is_ordered_by_terms(timeline, lost):
+        lost.sort(key=lambda reign: reign.term)
     return [_describe(timeline, reign) for reign in lost[-_LOSSES_MAX:]]
+
+
+def _is_ordered_by_terms(timeline: Timeline, lost: list[Reign]) -> bool:
+    """Times do not order the lines of nodes whose clocks the logs do not tie."""
+    clocks = {timeline.signs[reign.end or 0].clock for reign in lost}
+    return len(clocks) > 1 and all(reign.term >= 0 for reign in lost)
 
 
 def _is_near(one: Sign, other: Sign, ns: int = TIMEOUT_NS) -> bool:
@@ -165,7 +173,10 @@ def _describe(timeline: Timeline, reign: Reign) -> dict[str, Any]:
 def _find_cause(timeline: Timeline, reign: Reign, before: list[Sign]) -> tuple[str, str, Sign]:
     """Its name, its words and the sign that shows it. `before` ends with the reign."""
     signs, end, is_own = timeline.signs, before[-1], reign.leader == reign.node
-    if found := _find_announced_cause(reign, [sign for sign in before if _is_near(sign, end)]):
+    near = [sign for sign in before if _is_near(sign, end)]
+    if handover := timeline.handovers.get(reign.term):  # by its term, whatever its clock says
+        near.insert(0, handover._replace(term=reign.term))
+    if found := _find_announced_cause(reign, near):
         return found
     if is_own and reign.restart is not None and not is_after(end, signs[reign.restart], TIMEOUT_NS):
         return "restart", "it stopped or crashed, and started again", signs[reign.restart]

@@ -127,7 +127,7 @@ class Timeline:
         }
         won = (sign for sign in self.signs if sign.shows in (Shows.LEADS, Shows.NEW_LEADER))
         self._led_terms = sorted({sign.term for sign in won})
-        self._handed_terms = set(_list_handed_terms(self.signs))
+        self.handovers = dict(_list_handovers(self.signs))  # by the term that each ends
         self._gap: dict[str, Gap] = {}
         self._reign: dict[str, Reign] = {}
         self._last_reign: dict[str, Reign] = {}  # since the node's start
@@ -271,7 +271,7 @@ class Timeline:
                 begun = self.signs[reign.begin]
                 reign.is_planned = (begun.time_ns, begun.line) < (transfer.time_ns, transfer.line)
             if sign.shows is not Shows.QUORUM_LOST:  # the leader's own word beats an inference
-                reign.is_planned |= reign.term in self._handed_terms
+                reign.is_planned |= reign.term in self.handovers
 
     def _widen(self, at: int, sign: Sign) -> Gap:
         gap = self._gap.get(sign.node)
@@ -320,13 +320,13 @@ class Timeline:
         return any(self.signs[reign.begin].clock != clock for reign in later)
 
 
-def _list_handed_terms(signs: Sequence[Sign]) -> Iterator[int]:
+def _list_handovers(signs: Sequence[Sign]) -> Iterator[tuple[int, Sign]]:
     """Yield the terms that ended with a transfer, as the successor's log alone shows."""
     for transfer, election in pairwise(signs):
         is_one_line = (transfer.node, transfer.line) == (election.node, election.line)
         is_prompted = (transfer.shows, election.shows) == (Shows.TRANSFER, Shows.ELECTION)
         if is_one_line and is_prompted and election.term > 0:
-            yield election.term - 1
+            yield election.term - 1, transfer
 
 
 def _find_ends(signs: Sequence[Sign]) -> dict[str, Sign]:
