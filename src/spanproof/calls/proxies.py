@@ -3,6 +3,9 @@
 CLIENT GET           429 ✗              the application's span has the flag of the answer
 └ CLIENT envoy       429   RL
 
+SERVER envoy         502 ✗              so has a request that fails after its last call was refused
+└ CLIENT envoy       404   NR
+
 CLIENT envoy         504 ✗ UT           the client that left is a proxy, and it says why
 └ SERVER envoy         0 ✗ DC
 """
@@ -14,10 +17,11 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Integers
+from spanproof.arrays import Integers, Mask
 from spanproof.calls.requests import Requests
 from spanproof.table.grouping import rows_where
 from spanproof.vocabulary.envoy import CLIENT_LEFT, FAMILY_OF, RESPONSE_FLAGS
+from spanproof.vocabulary.otlp import SpanKind
 
 _FLAGS: Final = ("", *FAMILY_OF)  # a flag's number is its place here
 _HOPS_MAX: Final = 4  # two proxies, each with a span for either side
@@ -38,6 +42,7 @@ def _find_flags(requests: Requests) -> Integers:
     children = rows_where(parent >= 0)
     above, status = parent[children], attributes.http_status
     is_passed_on = (status[children] >= 400) & (status[children] == status[above])
+    is_passed_on |= _are_last_refusals(requests, children)
     left = [_FLAGS.index(one) for one in CLIENT_LEFT.flags]
     for _ in range(_HOPS_MAX):
         rises = is_passed_on & (flag[above] == 0) & (flag[children] > 0)
@@ -45,6 +50,18 @@ def _find_flags(requests: Requests) -> Integers:
         sinks = np.isin(flag[children], left) & (flag[above] > 0)
         flag[children[sinks]] = flag[above[sinks]]
     return flag
+
+
+def _are_last_refusals(requests: Requests, children: Integers) -> Mask:
+    """Whether each is answered with 4xx, and is the last that a request does before it fails."""
+    above, status = requests.parent[children], requests.attributes.http_status
+    last_end = np.zeros_like(requests.end)
+    np.maximum.at(last_end, above, requests.end[children])
+    with_events = requests.identity.table.numbers("events", "parent_id")
+    are_last: Mask = (status[children] // 100 == 4) & (requests.end[children] == last_end[above])
+    are_last &= (requests.kind[above] == SpanKind.SERVER) & (status[above] >= 500)
+    are_last &= ~np.isin(above, with_events)  # an exception of its own says more
+    return are_last
 
 
 def _choose_flag(text: str) -> int:

@@ -66,6 +66,15 @@ def test_a_refusal_explains_the_error_of_the_application():
     assert "the proxy's rate limit" in finding.advice
 
 
+@pytest.mark.parametrize(("other_start", "is_named"), [(1, True), (7, False)])
+def test_a_refusal_explains_a_request_that_fails_after_it(other_start, is_named):
+    scene = Scene("status.origin")
+    request = scene.serve(0, 10, status=502)
+    scene.get(request, 4, 2, status=404).attributes["response_flags"] = "NR"
+    scene.get(request, other_start, 2, status=200)
+    assert ("the proxy's routes" in scene.find().advice) == is_named
+
+
 def test_an_attempt_with_another_status_explains_nothing():
     scene = Scene("status.origin")
     call_through_proxy(scene, "RL", status=429, error=None).parent.attributes[
