@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Iterator
 from functools import partial
 from io import SEEK_END, BytesIO
+from itertools import chain
 from pathlib import Path
 from typing import IO, Final, Literal, NamedTuple
 
@@ -41,6 +42,7 @@ _CHUNK_BYTES: Final = 2**20
 _PRINTED_SPAN_BYTES: Final = 2**16
 _LINE_BYTES_MAX: Final = 4 * 2**20  # a longer line comes in pieces
 _OVERLAP_BYTES: Final = 128  # of such pieces, so that the words of a message are whole in one
+_HOLE: Final = bytes(16)  # longer than the length before a message
 _METRICS: Final = re.compile(  # how Prometheus's text begins, perhaps as it was pasted
     rb'(?:HTTP/.*?\n\r?\n|```\w*)?\s*(?:# (?:HELP|TYPE) \S++ |\{?"?otelcol[_.][\w.]++[ {"])',
     re.DOTALL,
@@ -206,7 +208,7 @@ def _read_head(path: Path) -> bytes | None:
 def _unpack_head(file: IO[bytes]) -> bytes | None:
     head = b""
     try:
-        for piece in as_utf8(_read_unpacked(file, _HEAD_BYTES)):
+        for piece in _as_text(_read_unpacked(file, _HEAD_BYTES)):
             head += piece
             if len(head) >= _HEAD_BYTES:
                 break
@@ -219,13 +221,21 @@ def read_lines(file: File) -> Iterator[bytes]:
     """The unpacked file in chunks of whole lines. Raises TraceError."""
     try:
         with file.path.open("rb") as stored:
-            yield from _join_lines(as_utf8(_read_unpacked(stored, _CHUNK_BYTES, file.max_bytes)))
+            yield from _join_lines(_as_text(_read_unpacked(stored, _CHUNK_BYTES, file.max_bytes)))
     except OSError as error:
         raise TraceError(error.strerror or str(error), "", "check the path", file.name) from None
     except LimitError as error:
         raise error.within(file.name) from None
     except TraceError as error:
         raise TraceError(error.found, error.place, "fetch it again", file.name) from None
+
+
+def _as_text(pieces: Iterator[bytes]) -> Iterator[bytes]:
+    """logrotate's `copytruncate` leaves NUL bytes for the old lines, unless the writer appends."""
+    if (head := next(pieces, b"")).startswith(_HOLE):
+        stripped = (piece.lstrip(b"\0") for piece in chain([head], pieces))
+        head = next(filter(None, stripped), head)
+    return as_utf8(chain([head], pieces))
 
 
 def _join_lines(pieces: Iterator[bytes]) -> Iterator[bytes]:

@@ -217,3 +217,17 @@ def test_a_damaged_sample_is_noted_in_little_memory(line):
     tracemalloc.stop()
     assert (reader.n_broken_lines, reader.scrapes) == (1, [])
     assert n_bytes < 5 * len(line)
+
+
+@pytest.mark.parametrize("n_bytes", [16, 3 * 2**19])
+def test_a_log_is_read_behind_the_hole_that_a_rotation_leaves(check_folder, n_bytes):
+    files = {"a.txt": HEALTHY, "b.log": log(partial(7))}
+    whole = check_folder(files).said
+    assert any("7" in said for said in whole)
+    assert check_folder(files | {"b.log": "\0" * n_bytes + files["b.log"]}).said == whole
+
+
+def test_a_log_that_is_only_a_hole_does_not_pass(tmp_path):
+    (tmp_path / "a.txt").write_text(HEALTHY, "utf-8")
+    (tmp_path / "b.log").write_bytes(bytes(4096))
+    assert main(["check", str(tmp_path)]) == 3
