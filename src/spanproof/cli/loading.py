@@ -13,6 +13,7 @@ from typing import Any, TypeVar
 
 from spanproof.cli.terminal import unfiltered
 from spanproof.errors import suggestion
+from spanproof.guards.text import decode
 
 T = TypeVar("T")
 
@@ -93,7 +94,7 @@ def _is_misfit(error: Exception, path: str) -> bool:
     if not (call and isinstance(error, TypeError)):
         return False
     definition = "lambda" if call[1] == "<lambda>" else f"def {call[1]}("
-    return definition in Path(path).read_text("utf-8", "replace")
+    return definition in decode(Path(path).read_bytes())
 
 
 @contextmanager

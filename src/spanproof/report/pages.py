@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from spanproof.errors import UsageError
 from spanproof.findings.printable import printable, shell_line
+from spanproof.guards.text import decode
 from spanproof.topics.registry import BUILT_IN, Registry
 from spanproof.topics.requests.codes import INCIDENT
 
@@ -16,7 +17,7 @@ if TYPE_CHECKING:
     from spanproof.report.model import Report
     from spanproof.rules.check import Check
 
-_PAGE_MAX: Final = 100_000  # characters of a user's page
+_PAGE_MAX: Final = 100_000  # bytes of a user's page
 _MEANING: Final = "\n## What it means\n"
 _SOUNDNESS: Final = """
 A *sound* check reports only what is true of the data. A *complete* check misses no such problem.
@@ -101,10 +102,8 @@ def _read_page(check: Check, code: str) -> str:
     file, pages = check.origin.file, check.origin.pages
     home = files(check.package) if check.package else Path(pages or Path(file).parent)
     try:
-        with home.joinpath(f"pages/{code}.md").open(
-            "r", encoding="utf-8", errors="replace"
-        ) as opened:
-            return str(opened.read(_PAGE_MAX))
+        with home.joinpath(f"pages/{code}.md").open("rb") as opened:
+            return decode(opened.read(_PAGE_MAX)).replace("\r\n", "\n")
     except OSError:
         return ""
 

@@ -13,6 +13,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+from spanproof.guards.text import decode
+
 # `probe/node/build_caches.cjs` notices a script that changes these again.
 _SWITCHES: Final = {"TURBO_FORCE": "true", "NX_SKIP_NX_CACHE": "true", "WIREIT_CACHE": "none"}
 _OF_MAVEN: Final = "-Dmaven.build.cache.skipCache=true -Dmaven.build.cache.skipSave=true"
@@ -56,7 +58,7 @@ def list_kept_caches(words: Sequence[str], project: Path) -> list[str]:
     """Return a sentence for each cache that the command or Maven's own file keeps on."""
     line = " ".join(words)
     with suppress(OSError):
-        line += " " + (project / ".mvn" / "maven.config").read_text("utf-8", "replace")
+        line += " " + decode((project / ".mvn" / "maven.config").read_bytes())
     return [
         f"{tool} may have skipped tests, since a setting keeps its cache on"
         for tool, pattern in _KEEPING.items()

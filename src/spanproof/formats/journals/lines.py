@@ -66,7 +66,7 @@ class Lines:
     @property
     def record(self) -> str:
         """The text of the record that `records` gave last."""
-        return self._record.decode(errors="replace")
+        return self._record.decode(errors=ERRORS)
 
     def _items(self) -> list[bytes]:
         if self.text.lstrip()[:1] == b"[":

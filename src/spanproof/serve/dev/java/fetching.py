@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from spanproof.errors import UsageError
+from spanproof.guards.text import decode
 from spanproof.serve.windows.commands import find_program, write_command_line
 
 VERSION: Final = "2.34.0"
@@ -229,7 +230,7 @@ def _take_config(config: Path, root: Path) -> list[str]:
     """Delete our copy of maven.config, and return its words."""
     if not config.is_file():
         return []
-    lines = config.read_text("utf-8", "replace").splitlines()
+    lines = decode(config.read_bytes()).splitlines()
     config.unlink()
     words = (word for line in lines if not line.startswith("#") for word in line.split())
     return [re.sub(_ROOT_PROPERTY, lambda _: str(root), word.strip('"')) for word in words]

@@ -12,6 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from spanproof.guards.text import decode
 from spanproof.serve.dev.versions import is_left_out
 
 _BUILDS: Final = ("pom.xml", "settings.gradle", "settings.gradle.kts")
@@ -57,7 +58,7 @@ def _find_root(folder: Path, files: list[str]) -> Path | None:
         return folder
     for name in sorted(name for name in files if name.endswith(".java")):
         with suppress(OSError), (folder / name).open("rb") as file:
-            found = _PACKAGE.search(file.read(_HEAD_BYTES).decode(errors="replace"))
+            found = _PACKAGE.search(decode(file.read(_HEAD_BYTES)))
             parts = tuple(found[1].split(".")) if found else ()
             if not parts or folder.parts[-len(parts) :] == parts:
                 return folder.parents[len(parts) - 1] if parts else folder

@@ -6,6 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from spanproof.guards.text import decode
 from spanproof.serve.dev.versions import list_own_files
 
 _FILE_BYTES_MAX: Final = 2**21
@@ -38,6 +39,6 @@ class ProjectFiles:
             with suppress(OSError):
                 if any(map(path.match, patterns)) and path.is_file() and n_bytes < _BYTES_MAX:
                     with path.open("rb") as opened:
-                        texts.append(opened.read(_FILE_BYTES_MAX).decode(errors="replace"))
+                        texts.append(decode(opened.read(_FILE_BYTES_MAX)))
                     n_bytes += len(texts[-1])
         return "\n".join(texts)

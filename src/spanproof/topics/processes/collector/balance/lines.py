@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from spanproof.formats.collector_files import LAST_WORDS
+from spanproof.guards.text import ERRORS
 from spanproof.topics.processes.collector.balance.messages import (
     BEGINNINGS,
     LineKind,
@@ -123,7 +124,7 @@ def unwrap(raw: bytes) -> str:
         with suppress(msgspec.DecodeError, UnicodeError, RecursionError):
             wrapped = msgspec.json.decode(raw, type=_Wrapped)
             return wrapped.log or wrapped.message
-    return raw.decode(errors="replace").replace(_ESCAPED_TAB, "\t")
+    return raw.decode(errors=ERRORS).replace(_ESCAPED_TAB, "\t")
 
 
 def find_stream(text: str) -> str:
