@@ -116,7 +116,12 @@ def follow_plan(
     """The report of a recording, with what its page needs."""
     recording = apply_plan(plan, recording)  # type: ignore[type-var] # either kind stays itself
     report, findings = assemble(plan, judge(plan, recording))
-    report = add_failure(add_losses(report, plan.losses), plan.failure)
+    losses = [*plan.losses]
+    if skipped := [read.path for read in report.inputs if "not_a_trace" in read.notes]:
+        from spanproof.report.collector_losses import list_collector_losses
+
+        losses += list_collector_losses(skipped)
+    report = add_failure(add_losses(report, losses), plan.failure)
     # Other findings either say where time goes, or cast doubt on the times and the parents.
     harmless = all(finding.harm in _TIMELESS for finding in report.findings)
     has_spans = any(read.spans for read in report.inputs)

@@ -79,6 +79,30 @@ def test_a_loss_is_found_anywhere_in_a_folders_file(check_folder, late):
     assert (got.status, got.said[0][:6]) == (1, "lost 7")
 
 
+@pytest.mark.parametrize(
+    ("texts", "status"),
+    [
+        ([LOSING], 3),
+        ([log(start(), partial(7))], 3),
+        ([PLAIN, PLAIN, HEALTHY, FOREIGN + log(partial(7))], 3),
+        ([PLAIN, HEALTHY, log(start())], 0),
+        ([log(start(), retried(5))], 0),
+        ([FOREIGN, PLAIN], 0),
+    ],
+    ids=["scrape", "log", "late", "healthy", "retry", "unrelated"],
+)
+def test_traces_do_not_pass_beside_a_collectors_loss(tmp_path, capsys, texts, status):
+    span = {"traceId": "1" * 32, "spanId": "2" * 16, "name": "pay", "kind": 1}
+    span |= {"startTimeUnixNano": "1780000000000000000", "endTimeUnixNano": "1780000000001000000"}
+    resource = {"attributes": [{"key": "service.name", "value": {"stringValue": "shop"}}]}
+    request = {"resourceSpans": [{"resource": resource, "scopeSpans": [{"spans": [span]}]}]}
+    (tmp_path / "traces.json").write_text(json.dumps(request))
+    for nth, text in enumerate(texts):
+        (tmp_path / f"{nth}.txt").write_text(text)
+    assert main(["check", str(tmp_path)]) == status
+    assert ("a Collector has lost data" in capsys.readouterr().out) == bool(status)
+
+
 def test_a_configuration_is_found_behind_long_comments(check_folder):
     got = check_folder({"config.yaml": "# a comment\n" * 6000 + PLAIN, "a.txt": HEALTHY})
     assert got.document["pipelines"][0]["pipeline"] == "traces"
