@@ -91,3 +91,10 @@ def test_a_record_that_is_cut_off_costs_only_itself(n_kept):
 def test_summaries_alone_are_refused_with_the_setting_that_is_missing(release):
     with pytest.raises(NotATraceError, match="verbosity: detailed"):
         read(list_records(release)[0] * 2)
+
+
+@pytest.mark.parametrize("depth", [20, 21, 60])
+def test_a_deeply_nested_value_is_kept(depth):
+    value = "[" * depth + '"innermost"' + "]" * depth
+    reading = read(f"{CHILD}Attributes:\n     -> deep: Slice({value})\n")
+    assert "innermost" in str(reading.table.attribute("spans", "deep"))

@@ -322,6 +322,8 @@ def _any_value(value: Any, depth: int) -> Fields:
         case dict() if depth < _DEPTH_MAX:
             pairs = [{"key": key, "value": _any_value(v, depth + 1)} for key, v in value.items()]
             return {"kvlistValue": {"values": pairs}}
+        case list() | dict():  # OTLP's reader refuses much deeper values, so the rest stays JSON
+            return {"stringValue": msgspec.json.encode(value).decode()}
         case bool():
             return {"boolValue": value}
         case int() | float():
