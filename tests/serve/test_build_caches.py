@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from spanproof.serve.build_caches import force_tasks, list_kept_caches
+from spanproof.serve.build_caches import force_tasks, force_wireit, list_kept_caches
 from spanproof.serve.dev import node
 
 SCRATCH = Path("my scratch")
@@ -58,6 +58,8 @@ def test_go_runs_its_tests_again(command, expected):
         ("env TURBO_FORCE=0 npm test", "", ["Turborepo"]),
         ("env NX_SKIP_NX_CACHE=false nx test", "", ["Nx"]),
         ("env NX_SKIP_NX_CACHE=true nx test", "", []),
+        ("env WIREIT_CACHE=local npm test", "", ["Wireit"]),
+        ("env WIREIT_CACHE=none npm test", "", []),
         ("mvn test", "-Dmaven.build.cache.skipCache=false", ["Maven"]),
         ("mvn test", "-Dmaven.build.cache.enabled=true", []),
     ],
@@ -109,3 +111,17 @@ def test_only_wireit_finds_no_record_of_its_last_run(tmp_path, script, expected)
         .then((fs) => fs.readFile(process.argv[2], "utf8"))
         .then(console.log, (error) => console.log(error.code, process.env.WIREIT_CACHE));"""
     assert run_tool(tmp_path, script, program, record)[0] == expected
+    forced = force_wireit({"PATH": os.environ["PATH"], "WIREIT_CACHE": "none"}, tmp_path)
+    words = ["node", tmp_path / "node_modules" / script, record]
+    assert subprocess.check_output(words, env=forced, text=True).strip() == expected
+
+
+@pytest.mark.parametrize(
+    ("folder", "is_forced"),
+    [("node_modules/wireit", True), ("app/packages/a/.wireit", True), ("node_modules/nx", False)],
+)
+def test_only_a_project_with_wireit_gets_an_option_of_node(tmp_path, folder, is_forced):
+    (tmp_path / "app").mkdir()
+    (tmp_path / folder).mkdir(parents=True)
+    options = force_wireit({"NODE_OPTIONS": "--own"}, tmp_path / "app")["NODE_OPTIONS"]
+    assert ("wireit.cjs" in options, options.endswith("--own")) == (is_forced, True)

@@ -230,7 +230,7 @@ def _receive_from_command(
     args: argparse.Namespace, directory: Path, temporary: Path, _until_end: ExitStack
 ) -> tuple[Ending, Callable[[], int]]:
     from spanproof.cli.terminal import complain
-    from spanproof.serve.build_caches import force_tasks
+    from spanproof.serve.build_caches import force_tasks, force_wireit
     from spanproof.serve.command import Ending, run_command
     from spanproof.serve.server import Server
 
@@ -239,7 +239,8 @@ def _receive_from_command(
         Server(chosen, lambda _: None, lambda text: complain(format_warning(text))) as server,
         open_endpoint(server) as (environment, _port),
     ):
-        status = run_command(*force_tasks(args.command, environment, temporary), received=received)
+        words, forced = force_tasks(args.command, force_wireit(environment, Path.cwd()), temporary)
+        status = run_command(words, forced, received=received)
     return Ending(status, received), partial(_check_received, args, server.read_status())
 
 

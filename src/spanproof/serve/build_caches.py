@@ -7,9 +7,11 @@ Parameters"; Gradle 9, "Build Environment"; `go help test`.
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from glob import glob
 from pathlib import Path
 from typing import Final
 
@@ -19,9 +21,11 @@ from spanproof.guards.text import decode
 _SWITCHES: Final = {"TURBO_FORCE": "true", "NX_SKIP_NX_CACHE": "true", "WIREIT_CACHE": "none"}
 _OF_MAVEN: Final = "-Dmaven.build.cache.skipCache=true -Dmaven.build.cache.skipSave=true"
 _RERUN_TESTS: Final = Path(__file__).parents[1] / "probe" / "java" / "rerun-tests.gradle"
+_RERUN_SCRIPTS: Final = Path(__file__).parents[1] / "probe" / "node" / "wireit.cjs"
 _KEEPING: Final = {  # what wins against our settings
     "Turborepo": r"TURBO_FORCE=(?:false|0)\b|\bturbo\b.*--force[= ]false",
     "Nx": r"NX_SKIP_NX_CACHE=(?!true)",
+    "Wireit": r"WIREIT_CACHE=(?!none)",
     "Maven": r"maven\.build\.cache\.skipCache=(?!true)",
 }
 
@@ -46,6 +50,26 @@ def force_tasks(
     for name, option in options.items():
         forced[name] = f"{environment.get(name, '')} {option}".lstrip()
     return changed, forced
+
+
+def force_wireit(environment: Mapping[str, str], project: Path) -> dict[str, str]:
+    """Return the environment for a command without the probe, which would do the same.
+
+    Only a project with Wireit gets the option, since Node's permission model may refuse it.
+    """
+    if not _has_wireit(project):
+        return dict(environment)
+    # In NODE_OPTIONS only double quotes group, and inside them a backslash escapes.
+    file = re.sub(r'(["\\])', r"\\\1", str(_RERUN_SCRIPTS))
+    options = f'--require="{file}" {environment.get("NODE_OPTIONS", "")}'.rstrip()
+    return {**environment, "NODE_OPTIONS": options}
+
+
+def _has_wireit(project: Path) -> bool:
+    """Whether it is installed for this folder, or has run in it or in a workspace below it."""
+    installed = (folder / "node_modules" / "wireit" for folder in (project, *project.parents))
+    records = (glob("*/" * depth + ".wireit", root_dir=project) for depth in range(4))
+    return any(map(os.path.exists, installed)) or any(records)
 
 
 def _find_end(words: Sequence[str], *names: str) -> int:
