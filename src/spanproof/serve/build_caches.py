@@ -11,7 +11,6 @@ import os
 import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from glob import glob
 from pathlib import Path
 from typing import Final
 
@@ -68,7 +67,7 @@ def force_wireit(environment: Mapping[str, str], project: Path) -> dict[str, str
 def _has_wireit(project: Path) -> bool:
     """Whether it is installed for this folder, or has run in it or in a workspace below it."""
     installed = (folder / "node_modules" / "wireit" for folder in (project, *project.parents))
-    records = (glob("*/" * depth + ".wireit", root_dir=project) for depth in range(4))
+    records = (one for depth in range(4) for one in project.glob("*/" * depth + ".wireit"))
     return any(map(os.path.exists, installed)) or any(records)
 
 
