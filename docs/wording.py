@@ -132,6 +132,7 @@ COVERED: Final = {
     "raced_requests": "Requests of different kinds that `dev --races` has raced against "
     "themselves.",
     "raced_pairs": "Pairs of requests that it has raced, including those double clicks.",
+    "limited_routes": "Routes of which its limits have left out further pairs.",
     "schedules": "Schedules with a pause that it has tried.",
     "left_out": "Parts of the input that `--keep-going` skipped.",
     "log_records": "Log records.",

@@ -83,6 +83,7 @@ class Record(Struct, frozen=True, omit_defaults=True):
     skipped  why something was not raced
     extent   what that concerns: all of the route, a "part" of it, or only a "pair" of two routes
     tried    how many requests, pairs and schedules; only the run's last record has it
+    n_limited  with `tried`: the routes of which a limit has left out further pairs
     """
 
     route: str = ""
@@ -92,6 +93,7 @@ class Record(Struct, frozen=True, omit_defaults=True):
     skipped: str = ""
     tried: tuple[int, int, int] | None = None
     extent: Extent = ""
+    n_limited: int = 0
 
 
 class Format(Struct, frozen=True):

@@ -42,6 +42,13 @@ def read_statement(statement: str, system: str) -> tuple[str, str, str]:
     return operation, text, f"{literals}{hash(statement):x}"
 
 
+def mask_whole(statement: str, system: str) -> str:
+    """Return all of it without literals and comments, since a write or a lock may stand last."""
+    if len(statement) <= _TEXT_MAX:
+        return drop_comments(_mask(statement, system in _MYSQL)[1])
+    return drop_comments.__wrapped__(_mask.__wrapped__(statement, system in _MYSQL)[1])  # uncached
+
+
 def mark_literals(statement: str, system: str) -> tuple[str, list[str]]:
     """Return its text with NUL for each literal, since `?` may be a placeholder; and those."""
     _operation, text, literals = _mask(statement[:_TEXT_MAX], system in _MYSQL, "\0")

@@ -136,7 +136,10 @@ def describe_races_tried(report: Report) -> str:
     if not covered:
         return ""
     nouns = {"raced_requests": "different request", "raced_pairs": "pair", "schedules": "schedule"}
-    return "{}, in {} and {}".format(*(plural(covered[k], n) for k, n in nouns.items()))
+    tried = "{}, in {} and {}".format(*(plural(covered[k], n) for k, n in nouns.items()))
+    if n_routes := covered.get("limited_routes"):
+        return f"{tried}; further pairs of {plural(n_routes, 'route')} were left out"
+    return tried
 
 
 def split_faults(group: Group) -> tuple[tuple[Fault, ...], tuple[Fault, ...]]:

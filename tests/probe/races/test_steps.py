@@ -44,6 +44,15 @@ def test_statements(statement, action, tables):
     assert (step.action, step.tables) == (action, tables)
 
 
+@pytest.mark.parametrize(
+    ("end", "action"),
+    [("UPDATE a SET x = 1", "write"), ("SELECT x FROM a FOR UPDATE", "lock"), ("SELECT 1", "read")],
+)
+def test_the_end_of_a_long_statement_decides_its_action(end, action):
+    statement = f"WITH n AS (VALUES {'(1), ' * 4000}(1)) {end}"
+    assert steps.read_sql(statement, ROUTE).action == action
+
+
 def test_errors_are_named_alike_for_every_driver():
     deadlock, wrapped = Exception(), Exception()
     deadlock.sqlstate, wrapped.__cause__ = "40P01", deadlock

@@ -138,6 +138,16 @@ def test_a_damaged_record_is_no_pass(tmp_path, text):
     )
 
 
+@pytest.mark.parametrize(
+    ("n_limited", "end"), [(0, ""), (2, "; further pairs of 2 routes were left out")]
+)
+def test_the_report_says_that_pairs_were_left_out(tmp_path, n_limited, end):
+    report = check(tmp_path, Record(tried=(5, 9, 20), n_limited=n_limited))
+    assert f"raced: 5 different requests, in 9 pairs and 20 schedules{end}" in str(report).split(
+        "\n"
+    )
+
+
 def test_a_record_without_a_format_has_the_first_and_a_later_one_is_no_pass(tmp_path):
     fields = json.loads(encode_record(Record("POST /a", 1, PROOFS[BY_HARM[0]])))
     assert fields.pop("format") == 1

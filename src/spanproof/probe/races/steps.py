@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 
 from ..files import APPLICATION, USER, find_installed
 from ..places import rank_path, walk_frames
-from ..statements import drop_comments, read_statement
+from ..statements import drop_comments, mask_whole, read_statement
 from ..writes import is_write
 from .copies.base import Route
 from .copies.postgres_clients import read_state
@@ -76,7 +76,7 @@ def read_sql(statement: str, route: Route) -> Statement:
     """
     verb, masked, _literals = read_statement(statement, "")
     text = drop_comments(masked)
-    action = _choose_action(verb, text)
+    action = _choose_action(verb, mask_whole(statement, ""))
     found = [*re.finditer(r'(?i)\b(?:FROM|INTO|UPDATE) (?:[\w"]+\.)?"?(\w+)', text)]
     if action != WRITE:  # a subquery among the columns stands before the query's own table
         found.sort(key=lambda one: text.count("(", 0, one.end()) > text.count(")", 0, one.end()))

@@ -45,7 +45,6 @@ def analyse(limit: int | None) -> Steps[Judgement]:
     skipped: dict[tuple[str, Extent], dict[str, None]] = {}
     proofs = [one.record.proof for one in stored if one.record and one.record.proof]
     proven = {route for proof in proofs for route in proof.routes}
-    tried = [one.record.tried for one in stored if one.record and one.record.tried]
     for position, service, record, number in _drop_replaced(stored):
         if number != FORMAT:
             reason = f"its record has format {number}, which needs a later version of spanproof"
@@ -68,13 +67,21 @@ def analyse(limit: int | None) -> Steps[Judgement]:
     ]
     found.sort(key=lambda one: BY_HARM.index(one.proof.code))
     findings = [_describe(*one, _find_revision(one, found[:n])) for n, one in enumerate(found)]
-    names = "raced_requests", "raced_pairs", "schedules"
-    covered = dict(zip(names, map(sum, zip(*tried, strict=True)), strict=False))
+    covered = _add_up_totals([one.record for one in stored if one.record])
     lacking = "; ".join(_list_gaps(skipped))
     if not stored:
         lacking = "no request was raced; record with `spanproof dev --races`"
     covered = {"spans": len(stored), **covered}
     return Judgement.of("replay", findings, limit, covered=covered, lacking=lacking)
+
+
+def _add_up_totals(records: list[Record]) -> dict[str, int]:
+    names = "raced_requests", "raced_pairs", "schedules"
+    tried = [record.tried for record in records if record.tried]
+    totals: dict[str, int] = dict(zip(names, map(sum, zip(*tried, strict=True)), strict=False))
+    if n_limited := sum(record.n_limited for record in records):
+        totals["limited_routes"] = n_limited
+    return totals
 
 
 def _drop_replaced(stored: list[Stored]) -> list[Stored]:

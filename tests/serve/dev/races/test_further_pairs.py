@@ -25,10 +25,11 @@ def list_tasks(app, purpose):
     return [task for task in app.done if task.purpose is purpose]
 
 
-def send_job(app, *changes):
+def send_job(app, *changes, key=1):
     """The last request has sent it. It has that request's span and tables."""
     sender = app.sent[-1].visit
     fields = {"span_id": sender.span_id, "tables": sender.tables, "n_written": len(sender.tables)}
+    fields["key"] = key
     app.send(f"{DELIVERY} count", *changes, writes=(), status=0, sender=sender.request, **fields)
 
 
@@ -157,6 +158,21 @@ def test_the_smaller_of_two_rivals_is_repeated_up_to_the_last_place(app, first, 
 
 
 # Jobs
+
+
+@pytest.mark.parametrize("is_waiting", [False, True])
+@pytest.mark.parametrize(("n_idle", "doubled"), [(0, [0]), (2, [0, 2]), (4, [0, 3, 4])])
+def test_the_first_job_that_writes_is_raced_against_itself(app, n_idle, doubled, is_waiting):
+    def writes(task):
+        return task.purpose is not Purpose.DOUBLE or task.first not in app.sent[1 : 1 + n_idle]
+
+    app.use("describe", insert(table="note"))
+    for key in range(7):
+        send_job(app, *([] if key < n_idle else [RENAME]), key=key)
+        if is_waiting:
+            app.work(writes)
+    app.work(writes)
+    assert [app.sent.index(one.first) - 1 for one in list_tasks(app, Purpose.DOUBLE)[1:]] == doubled
 
 
 def test_a_job_is_raced_against_itself_and_a_later_request_in_its_own_fork(app):

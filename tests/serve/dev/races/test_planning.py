@@ -237,6 +237,40 @@ def test_the_newest_24_forks_wait_for_partners(app):
     assert app.list_forks() == [f"r{key}/1" for key in range(1, 25)]
 
 
+@pytest.mark.parametrize(("n", "limited"), [(24, set()), (25, {"r0"})])
+def test_a_route_is_counted_if_its_fork_cannot_wait_for_partners(app, n, limited):
+    for key in range(n):
+        app.use(f"r{key}", update(key, fee="1"))
+    assert app.planner.limited_routes == limited
+
+
+@pytest.mark.parametrize(("n", "limited"), [(4, set()), (5, {"r4"})])
+def test_a_route_is_counted_if_it_has_more_partners_than_it_chooses(app, n, limited):
+    for key in range(n):
+        app.use(f"r{key}", CHARGE)
+    assert app.planner.limited_routes == limited
+
+
+@pytest.mark.parametrize(("n", "limited"), [(3, set()), (4, {"r3"})])
+def test_a_route_is_counted_if_it_has_more_rivals_than_it_chooses(app, n, limited):
+    for key in range(n):
+        app.send(f"r{key}", insert(key))
+        app.work(checked=("member",))
+    assert app.planner.limited_routes == limited
+
+
+@pytest.mark.parametrize(("keys", "limited"), [([1, 2, 3, 3], set()), ([1, 2, 3, 4], {"pay"})])
+def test_a_route_is_counted_if_it_has_more_variants_than_are_examined(app, keys, limited):
+    for key in keys:
+        app.use("pay", update(key, fee="1"), key=key)
+    assert app.planner.limited_routes == limited
+
+
+def test_a_task_is_counted_if_some_of_its_jobs_got_no_fork(app):
+    app.use("pay", CHARGE, unforked_jobs=("JOB mail",))
+    assert app.planner.limited_routes == {"JOB mail"}
+
+
 def test_a_fork_with_known_rows_waits_beside_the_last_of_its_kind(app):
     for key in range(1, 7):
         app.use("charge", update(key, fee="1"), key=key)

@@ -48,9 +48,9 @@ def watch_delivery(
         return
     (recording, span), route = found, f"{DELIVERY} {task}"
     if recording.jobs[task] >= _PER_REQUEST_MAX or _n_parked[task] >= _PER_PROCESS_MAX:
+        recording.unforked_jobs.add(route)
         return
     recording.jobs[task] += 1
-    _n_parked[task] += 1
     is_early = recording.has_uncommitted and not recording.is_test  # a test may never commit
     is_early = is_early or _has_unflushed()
     fork = None if is_early else park_another(recording, span, route)
@@ -60,6 +60,7 @@ def watch_delivery(
         if call.error is None and (parts := read_message()):
             request = Request(DELIVERY, task, library, (), marshal.dumps(parts))
             visit = _describe(recording, span, request, function)
+            _n_parked[task] += 1  # a broker that was down must not use up the task's forks
     finally:
         if fork:
             _hand_over(recording, fork, visit)

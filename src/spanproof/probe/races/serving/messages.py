@@ -61,6 +61,7 @@ class Visit(NamedTuple):
     exchanges its outside calls
     has_fork  False for a GET that has only read. It may have found its work done by another request
     sender    of a job, the request that has sent it
+    unforked_jobs  the routes of the jobs that it has sent beyond the limits for their forks
     """
 
     request: Request
@@ -83,6 +84,7 @@ class Visit(NamedTuple):
     exchanges: tuple[Exchange, ...] = ()
     has_fork: bool = True
     sender: Request | None = None
+    unforked_jobs: tuple[str, ...] = ()
 
     @property
     def is_writer(self) -> bool:

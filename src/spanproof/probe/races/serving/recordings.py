@@ -55,6 +55,7 @@ class Recording:
         self.has_used_cache = False
         self.exchanges = Exchanges()
         self.jobs: Counter[str] = Counter()  # by task, how many that it has sent have got a fork
+        self.unforked_jobs: set[str] = set()  # the routes of the others
         self.transaction: object = None  # that of its last write, or Django's connection
         self.at_end: list[Callable[[], None]] = []
         self.stores: dict[object, Store | None] = {}

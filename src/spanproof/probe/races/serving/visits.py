@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from .recordings import Recording
 
 _TABLE: Final = r'(?i)\b(?:FROM|JOIN|INTO|UPDATE)\s+(?:[\w"]+\.)?"?(\w+)'
-_READERS_MAX: Final = 30  # between two requests that write
+_READERS_MAX: Final = 5000  # that are remembered between two requests that write
 _SENDING_SECONDS_MAX: Final = 1
 
 _last_writer: Final[deque[str]] = deque([""], maxlen=1)  # the id of its span
@@ -48,6 +48,7 @@ def describe_request(recording: Recording, span: Span, status: int) -> Visit:
         _last_writer[0],
         tuple(recording.keys),
         recording.exchanges.list_all(),
+        unforked_jobs=tuple(recording.unforked_jobs),
     )
 
 
@@ -63,8 +64,10 @@ def note_writer(visit: Visit) -> None:
 def send_reader(recording: Recording, span: Span, status: int) -> None:
     """Tell `dev` of a GET that has written no row, unless nothing was written since its last."""
     page = recording.request.path, recording.request.query
-    if page in _readers or len(_readers) >= _READERS_MAX:
+    if page in _readers:
         return
+    if len(_readers) >= _READERS_MAX:
+        _readers.clear()
     _readers.add(page)
     with suppress(OSError, EOFError), closing(connect_to_dev()) as dev:
         dev.socket.settimeout(_SENDING_SECONDS_MAX)

@@ -19,7 +19,7 @@ from ...objects import peek, peek_item, read_text
 from ...origins import ORM
 from ...places import find_caller
 from ...spans import SERVER, Span, current, recorded
-from ...statements import drop_comments, read_statement
+from ...statements import mask_whole, read_statement
 from ..cache_keys import is_of_queue, is_of_session, name_key
 from ..redis_commands import describe_command, describe_redis
 from .bodies import BYTES_MAX
@@ -102,7 +102,7 @@ def note_statement(database: Database, statement: str, owner: object) -> None:
         note_early_database(database, owner)
         return
     _verb, text, _literals = read_statement(statement, database["db.system.name"])
-    is_write = writes.is_write(drop_comments(text))
+    is_write = writes.is_write(mask_whole(statement, database["db.system.name"]))
     if (recording := work.recording) not in running:
         if is_write and recording is None and work.root.kind == SERVER:
             _report(work.root.name, _UNKNOWN_SERVER)

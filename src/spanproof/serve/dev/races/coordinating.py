@@ -161,7 +161,8 @@ class Coordinator:
         progress = self._progress
         if not (progress.n_requests or self._skips or self._obstacles.add_announced()):
             self._save(Record(skipped=_ONLY_PYTHON if is_node else _NOTHING_RACED))
-        self._save(Record(tried=(progress.n_requests, progress.n_pairs, progress.n_schedules)))
+        tried = progress.n_requests, progress.n_pairs, progress.n_schedules
+        self._save(Record(tried=tried, n_limited=len(self._planner.limited_routes)))
 
     def _run(self) -> None:
         reason = SKIPPED

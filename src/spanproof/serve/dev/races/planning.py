@@ -23,6 +23,7 @@ Tasks are planned when a request arrives, in `add`, and when a task ends, in `fi
     a TRIAL has shown work for it           PAIR    that suspect
     a DOUBLE or an ALONE has shown rows     PAIR    the earlier of it and each partner or rival
     it has shown an update without a row    PAIR    the last that has changed that table
+    a job comes after one that did nothing  DOUBLE  that job
     a DOUBLE, or two rivals, meet a limit   LIMIT   the same candidate
 
 A candidate with a status from 500 gets none of these, nor does one for whose fork there is no room.
@@ -36,14 +37,13 @@ Each version begins the counts again. `following` adds the tasks that CONFIRM a 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from enum import Enum, auto
-from itertools import islice
 from typing import Final
 
-from spanproof.probe.races.model import NAMES, Change
-from spanproof.probe.races.reasons import TOO_SLOW
+from spanproof.probe.races.model import Change
 from spanproof.probe.races.serving.messages import Result
+from spanproof.serve.dev.races.follow_ups import list_follow_ups, may_work_alone, needs_double
 from spanproof.serve.dev.races.partners import (
     are_partners,
     are_rivals,
@@ -54,7 +54,7 @@ from spanproof.serve.dev.races.partners import (
     read_added,
     read_rows,
 )
-from spanproof.serve.dev.races.suspects import Suspects, add_calls_of_route, has_other_work
+from spanproof.serve.dev.races.suspects import Suspects, add_calls_of_route
 from spanproof.serve.dev.races.tasks import Candidate, Kind, Purpose, Task
 
 PARTNERS_MAX: Final = 3  # that a candidate chooses; others may still choose it
@@ -79,6 +79,7 @@ class Planner:
     def __init__(self, has_memory: Callable[[], bool]) -> None:
         self.waiting: list[Task] = []
         self.running: list[Task] = []
+        self.limited_routes: set[str] = set()  # a limit has left out pairs that they could form
         self._has_memory = has_memory
         self._candidates: list[Candidate] = []  # the oldest first
         self._spares: dict[Kind, Candidate] = {}
@@ -98,9 +99,12 @@ class Planner:
         visit = candidate.visit = add_calls_of_route(candidate.visit, earlier)
         if candidate.is_parked:
             self._candidates.append(candidate)
+        self.limited_routes.update(visit.unforked_jobs)
         if visit.status >= 500:  # it fails even without a race
             return Obstacle.SERVER_ERROR if visit.is_writer else None
         if self._is_full():  # that is a loss only if no other of its kind has been planned
+            if candidate.is_parked and not self._is_new_writer(candidate):
+                self.limited_routes.add(visit.route)
             return Obstacle.TOO_MANY_FORKS if self._is_new_writer(candidate) else None
         self.waiting += self._suspects.plan(candidate, earlier)
         if visit.is_writer:  # even if it was refused: it may count the failed attempts, for example
@@ -138,15 +142,16 @@ class Planner:
             return
         if task.purpose in (Purpose.DOUBLE, Purpose.ALONE):
             self._learn(task, result)
-        self.waiting += _list_follow_ups(task, result)
+        self.waiting += list_follow_ups(task, result)
 
     def _learn(self, task: Task, result: Result) -> None:
         """Let its candidate choose partners by the rows that it has changed."""
         candidate = task.first
         if task.purpose is Purpose.DOUBLE:
             kept = Result(writes=result.writes, checked=result.checked)
+            kept = kept._replace(does_apply=result.does_apply or bool(result.error))
             self._doubles[candidate.version, candidate.kind] = kept
-        if task.purpose is Purpose.DOUBLE and _may_work_alone(result):
+        if task.purpose is Purpose.DOUBLE and may_work_alone(result):
             self.waiting.append(Task(Purpose.ALONE, candidate, candidate, candidate))
             return
         # A request that does not do on the copy what it has done would fail in its pairs too.
@@ -173,6 +178,7 @@ class Planner:
         newest = max((candidate.version for candidate in self._candidates), default=0)
         useful = [candidate for candidate in idle if self._may_host_later(candidate, newest)]
         kept = useful[-IDLE_MAX:] if self._has_memory() else []
+        self.limited_routes.update(one.visit.route for one in useful if one not in kept)
         self._forget_old()
         return [candidate for candidate in idle if candidate not in kept]
 
@@ -193,6 +199,9 @@ class Planner:
             purpose = Purpose.ALONE
         else:  # if the next request is refused, this one has taken the last place
             self._spares[candidate.kind] = candidate
+            if candidate.visit.request.is_delivery:  # it may be the first of its kind to write
+                self._unpaired[candidate] = ()
+                self._pair_in_order()
             return
         self._n_examined[candidate.version, candidate.kind] += 1
         candidate.is_examined, self._unpaired[candidate] = True, None
@@ -202,12 +211,15 @@ class Planner:
         """Return whether a further request of a kind is worth an ALONE, to get its own partners."""
         if candidate.visit.test:
             return False  # only the requests of one test are paired, and most tests send one
-        if self._n_examined[candidate.version, candidate.kind] >= 1 + VARIANTS_MAX:
-            return False  # the DOUBLE counts as one
         # The very same request would change the same rows again.
         examined = [other for other in self._candidates if other.is_examined]
         own = candidate.version, candidate.kind, candidate.visit.request
-        return own not in [(other.version, other.kind, other.visit.request) for other in examined]
+        if own in [(other.version, other.kind, other.visit.request) for other in examined]:
+            return False
+        if self._n_examined[own[:2]] >= 1 + VARIANTS_MAX:  # the DOUBLE counts as one
+            self.limited_routes.add(candidate.visit.route)
+            return False
+        return True
 
     # Requests that change the same rows
 
@@ -219,8 +231,15 @@ class Planner:
                 waiting_versions.add(candidate.version)
                 continue
             del self._unpaired[candidate]
-            if candidate.is_parked:  # it may have been killed
-                double = self._doubles.get((candidate.version, candidate.kind), Result())
+            double = self._doubles.get((candidate.version, candidate.kind), Result())
+            if needs_double(candidate, changes, double):
+                candidate.is_doubled = candidate.is_examined = True
+                self._unpaired = {candidate: None, **self._unpaired}
+                self.waiting.append(
+                    Task(Purpose.DOUBLE, candidate, candidate, candidate, revision=3)
+                )
+                waiting_versions.add(candidate.version)
+            elif candidate.is_parked and candidate.is_examined:  # it may have been killed
                 candidate.rows = read_rows(changes, candidate.visit)
                 candidate.added = read_added(changes, double.checked)
                 candidate.seen_writes = double.writes
@@ -237,14 +256,12 @@ class Planner:
         for partner in partners:
             # A job's own sender, sent again, often changes nothing. Another of its kind may.
             is_own = _is_own_sender(candidate, partner) or _is_own_sender(partner, candidate)
-            if not self._is_first_pair(candidate, partner, is_own):
+            if not self._takes_pair(candidate, partner, is_own, has_room=n_chosen < PARTNERS_MAX):
                 continue
             self.waiting.append(_make_pair(candidate, partner))
             candidate.n_partners += 1
             partner.n_partners += 1
             n_chosen += 1
-            if n_chosen == PARTNERS_MAX:
-                return
 
     def _plan_rivals(self, candidate: Candidate) -> None:
         """Pair it with the rivals whose new rows have the most in common with its own."""
@@ -254,27 +271,32 @@ class Planner:
             for other in others
             if are_rivals(candidate, other)
         }
-        best_first = sorted(rivals, key=lambda rival: -len(rivals[rival]))
-        new = (
-            rival for rival in best_first if self._is_first_pair(candidate, rival, rivals[rival])
-        )
-        for rival in islice(new, RIVALS_MAX):
-            self.waiting.append(_make_pair(candidate, rival, seeks_limit=True))
+        n_chosen = 0
+        for rival in sorted(rivals, key=lambda rival: -len(rivals[rival])):
+            if self._takes_pair(candidate, rival, rivals[rival], has_room=n_chosen < RIVALS_MAX):
+                self.waiting.append(_make_pair(candidate, rival, seeks_limit=True))
+                n_chosen += 1
 
     def _plan_forestallers(self, candidate: Candidate, changes: tuple[Change, ...]) -> None:
         if not candidate.has_run:  # its changes are not known
             return
         earlier = [one for one in self._candidates if one.visit.start_ns < candidate.visit.start_ns]
         for other in list_forestallers(candidate, changes, earlier):
-            if self._is_first_pair(candidate, other, "forestaller"):
+            if self._takes_pair(candidate, other, "forestaller"):
                 self.waiting.append(Task(Purpose.PAIR, other, other, candidate, is_new_pair=True))
 
-    def _is_first_pair(self, candidate: Candidate, other: Candidate, relation: object) -> bool:
-        """Note the pair. Return False if the same code has been raced with other such requests."""
+    def _takes_pair(
+        self, candidate: Candidate, other: Candidate, relation: object, *, has_room: bool = True
+    ) -> bool:
+        """Note the pair, unless the same code has been raced with other such requests."""
         kinds = candidate.version, frozenset((candidate.kind, other.kind)), relation
-        is_first = kinds not in self._paired_kinds
-        self._paired_kinds.add(kinds)
-        return is_first
+        if kinds in self._paired_kinds:
+            return False
+        if has_room:
+            self._paired_kinds.add(kinds)
+        else:
+            self.limited_routes.add(candidate.visit.route)
+        return has_room
 
     # Forks
 
@@ -317,13 +339,6 @@ class Planner:
         self._spares = {kind: spare for kind, spare in self._spares.items() if spare.is_parked}
 
 
-def _may_work_alone(result: Result) -> bool:
-    """Return whether a DOUBLE has shown no rows, for a reason that an ALONE may not meet."""
-    if not result.error or result.changes or not result.does_apply:
-        return False
-    return result.error.kind == TOO_SLOW or NAMES[1] in result.error.workers
-
-
 def _make_pair(candidate: Candidate, partner: Candidate, *, seeks_limit: bool = False) -> Task:
     """Return the task that races them. A host's own request is always the first of its task."""
 
@@ -355,19 +370,3 @@ def _make_pair(candidate: Candidate, partner: Candidate, *, seeks_limit: bool = 
 def _is_own_sender(request: Candidate, job: Candidate) -> bool:
     is_same_visit = request.visit.span_id == job.visit.span_id
     return is_same_visit and job.visit.request.is_delivery and not request.visit.sender
-
-
-def _list_follow_ups(task: Task, result: Result) -> Iterator[Task]:
-    """Yield the race that a result calls for: that for the last place, or that after a TRIAL."""
-    if task.purpose is Purpose.TRIAL and has_other_work(task.second.visit, result.changes):
-        yield Task(Purpose.PAIR, task.host, task.first, task.second, is_new_pair=True)
-    if task.purpose is not Purpose.DOUBLE and not task.seeks_limit:
-        return
-    # Of two rivals, the one that fits more often is the smaller. Only it leaves room for each.
-    n_places, repeated, other = result.n_places, task.first, task.second
-    if result.n_places_second > n_places:
-        n_places, repeated, other = result.n_places_second, task.second, task.first
-    if n_places > 1:  # with a single place, this task has raced for the last one
-        limit = Task(Purpose.LIMIT, task.host, repeated, other, n_places - 1, sender=task.sender)
-        limit.is_new_pair = task.seeks_limit
-        yield limit

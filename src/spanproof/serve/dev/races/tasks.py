@@ -70,6 +70,7 @@ class Task:
     sender    the request that sends the job `second`, if that has not happened yet on these data
     seeks_limit  whether they are rivals, so that a LIMIT may follow
     is_new_pair  whether release 0.3.0 did not form it, so that its baselines lack its races
+    revision  the first revision of the rules that has this task, if that is later still
     """
 
     purpose: Purpose
@@ -82,6 +83,7 @@ class Task:
     sender: Request | None = None
     seeks_limit: bool = False
     is_new_pair: bool = False
+    revision: int = 1
 
     @property
     def visits(self) -> tuple[Visit, Visit]:
