@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from functools import cached_property
 from typing import Final
 
@@ -21,7 +22,7 @@ HIDDEN_VALUE: Final = re.compile(
 )
 
 _HASHES_KEPT_MAX: Final = 2**15  # spans
-_PARAMETERS_MAX: Final = 200  # keys
+_PARAMETERS_MAX: Final = 200  # keys of one column; each empty value takes a level of recursion
 
 
 class QueryAttributes(AttributeColumns):
@@ -58,10 +59,11 @@ class QueryAttributes(AttributeColumns):
         is_hidden = self.texts(keys[:1]).take(rows).matches(HIDDEN_VALUE.fullmatch)
         return np.where(is_hidden, -1, self.hash_values(keys, rows))
 
-    def read_first_parameters(self) -> Texts:
-        """One of the values that are recorded beside a statement, or the list of all."""
+    def read_first_parameters(self) -> Iterator[Texts]:
+        """For each group of keys: a value that is recorded beside a statement, or a list of all."""
         keys = self.find_keys(lambda key: key.startswith(names.RECORDED_VALUES))
-        return self.texts_or_lists(tuple(sorted(keys)[:_PARAMETERS_MAX]))
+        for first in range(0, len(keys), _PARAMETERS_MAX):
+            yield self.texts_or_lists(keys[first : first + _PARAMETERS_MAX])
 
     @property
     def values_hash(self) -> Texts:

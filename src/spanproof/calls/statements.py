@@ -2,7 +2,7 @@
 
 Statements come in every dialect, and are often cut or sanitised, so they are not parsed. A *shape*
 has `?` for each literal and placeholder, and `?, …` for a list of them. All patterns take linear
-time, and only the start of a very long statement is judged.
+time.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _PLACEHOLDER: Final = (  # PEP 249's five styles, PostgreSQL's $1 and SQL Server
 _LITERAL: Final = rf"{MASK}(?:\.{MASK})?"
 _LIST: Final = r"\?(?: ?, ?\?| \?)+"
 _ROWS: Final = r"(\(\?(?:, …)?\))(?: ?, ?\(\?(?:, …)?\))+"
-_JUDGED_MAX: Final = 20_000  # characters
+_SUMMARISED_MAX: Final = 20_000  # characters
 _CUT_MIN: Final = 250  # characters
 FEW_ROWS_MAX: Final = 3  # of an insert that is for one item, such as its tags
 _BATCH_MIN: Final = 10  # values that make a list a batch, whatever else the statement asks for
@@ -111,8 +111,8 @@ def is_waiting(shape: str) -> bool:
 
 
 def drop_comments(statement: str) -> str:
-    """Remove comments and extra white space. Of a very long statement, only the start is kept."""
-    return " ".join(re.sub(_COMMENT, " ", statement[:_JUDGED_MAX]).split())
+    """Remove comments and extra white space."""
+    return " ".join(re.sub(_COMMENT, " ", statement).split())
 
 
 def has_all_values(statement: str) -> bool:
@@ -154,7 +154,7 @@ def is_for_one_item(shape: str) -> bool:
 
 def shows_values(statement: str) -> bool:
     """Whether it has no placeholders."""
-    return not re.search(_PLACEHOLDER, statement[:_JUDGED_MAX])
+    return not re.search(_PLACEHOLDER, statement)
 
 
 def have_different_values(statements: Sequence[str]) -> bool:
@@ -175,26 +175,25 @@ def are_batches(shape: str, statements: Sequence[str]) -> bool:
     the same in every statement do not. If the values are hidden, the list selects the rows unless
     it stands beside an equality, and is short or only filters by a category.
     """
-    text = shape[:_JUDGED_MAX]
-    if is_insert(text) and has_rows(text) and not re.search(_LATER_WRITE, text):
+    if is_insert(shape) and has_rows(shape) and not re.search(_LATER_WRITE, shape):
         return not (statements and all(map(_has_few_rows, statements)))
-    if has_rows(text) or re.search(_BATCH, text):
+    if has_rows(shape) or re.search(_BATCH, shape):
         return True
-    if len(re.findall(_LATER_WRITE, f";{text}")) >= _WRITES_MIN:
+    if len(re.findall(_LATER_WRITE, f";{shape}")) >= _WRITES_MIN:
         return True
-    condition = _find_condition(re.sub('["`]', "", text))
-    if re.match("(?i)DELETE|UPDATE", text) and _has_room(statements):  # a chunk of a table
+    condition = _find_condition(re.sub('["`]', "", shape))
+    if re.match("(?i)DELETE|UPDATE", shape) and _has_room(statements):  # a chunk of a table
         return not re.search(r"(?i)\bid ?= ?\?", condition)
     if len(re.findall(r"(?i)= ?\?\)* OR\b", condition)) + 1 >= _BATCH_MIN:
         return True
     if columns := re.findall(_ARRAY, condition):
-        return not (_is_lookup(text) and all(re.search(_CATEGORY, one) for one in columns))
-    return _select_by_lists(text, statements)
+        return not (_is_lookup(shape) and all(re.search(_CATEGORY, one) for one in columns))
+    return _select_by_lists(shape, statements)
 
 
 def _read_lists(statements: Sequence[str]) -> set[tuple[str, ...]]:
     """Return the values of each IN of a statement, for the statements that differ in them."""
-    masked = (re.sub(_PLACEHOLDER, "?", one[:_JUDGED_MAX]) for one in statements)
+    masked = (re.sub(_PLACEHOLDER, "?", one) for one in statements)
     return {tuple(re.findall(_IN_LIST, _find_condition(one))) for one in masked}
 
 
@@ -212,7 +211,7 @@ def _select_by_lists(text: str, statements: Sequence[str]) -> bool:
 
 def lists_many_categories(shape: str, statements: Sequence[str]) -> bool:
     """Whether these are lookups with a long list, and each list is of states, types or the like."""
-    text = re.sub('["`]', "", shape[:_JUDGED_MAX])
+    text = re.sub('["`]', "", shape)
     columns = re.findall(_LISTED, _find_condition(text))
     if not (columns and _is_lookup(text) and all(re.search(_CATEGORY, one) for one in columns)):
         return False
@@ -232,7 +231,7 @@ def are_pages(shape: str, statements: Sequence[str]) -> bool:
     if not is_sql(shape) and "{" in shape:
         is_bound = all(key in shape for key in ('"$gt"', '"sort"', '"limit"'))
         return is_bound or bool(re.search(_JSON_PAGE, shape))
-    plain = re.sub(r'["`\[\]]', "", shape[-_JUDGED_MAX:].upper())
+    plain = re.sub(r'["`\[\]]', "", shape.upper())
     text, ordered, order = plain.rpartition("ORDER BY")
     if not ordered or not _has_room(statements) or have_different_values(statements):
         return False
@@ -273,7 +272,7 @@ def drop_columns(statement: str, kept_max: int = 0) -> str:
 
 def summarise_statement(shape: str, room: int) -> str:
     """The tables and the condition, in at most `room` characters, without lists of columns."""
-    text = hide_credentials(shape[:_JUDGED_MAX])  # while it has its columns and quotes
+    text = hide_credentials(shape[:_SUMMARISED_MAX])  # while it has its columns and quotes
     if text.startswith("{"):
         text = re.sub(_OF_DRIVER, "", text)
     if is_sql(text):
@@ -304,8 +303,8 @@ def summarise_statement(shape: str, room: int) -> str:
 
 def _find_condition(statement: str) -> str:
     """Return what follows the first ON, WHERE or HAVING; else "" for SQL, or the whole text."""
-    found = re.search(rf"{_CONDITION}|\bON\b(?! (?:CONFLICT|DUPLICATE))", statement[:_JUDGED_MAX])
-    return statement[found.end() : _JUDGED_MAX] if found else "" if is_sql(statement) else statement
+    found = re.search(rf"{_CONDITION}|\bON\b(?! (?:CONFLICT|DUPLICATE))", statement)
+    return statement[found.end() :] if found else "" if is_sql(statement) else statement
 
 
 def is_insert(shape: str) -> bool:
@@ -314,18 +313,18 @@ def is_insert(shape: str) -> bool:
 
 def has_rows(shape: str) -> bool:
     """Whether several rows follow VALUES."""
-    return "), …" in shape[:_JUDGED_MAX] or _count_rows(shape) > 1
+    return "), …" in shape or _count_rows(shape) > 1
 
 
 def _has_few_rows(statement: str) -> bool:
     """A statement that was cut or shortened may have had more."""
-    is_whole = statement.count("(") == statement.count(")") and len(statement) < _JUDGED_MAX
+    is_whole = statement.count("(") == statement.count(")")
     is_whole = is_whole and not _may_be_cut(statement) and not re.search(r"\.\.\.|…", statement)
     return is_whole and 1 < _count_rows(re.sub(_STRING, "?", statement)) <= FEW_ROWS_MAX
 
 
 def _count_rows(statement: str) -> int:
-    pieces = _split(statement[:_JUDGED_MAX].upper().partition("VALUES")[2])
+    pieces = _split(statement.upper().partition("VALUES")[2])
     return 1 + sum((word, body.strip(), depth) == (")", ",", 0) for word, body, depth in pieces)
 
 

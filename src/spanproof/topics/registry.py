@@ -333,7 +333,8 @@ CHECKS: Final = {
 # Codes keep the order in which they were released, since SARIF numbers its rules by it.
 REVISIONS: Final = {
     "pattern.blocked_server": 3,  # 2: clients without spans. 3: Rust's busy time.
-    "propagation.lost": 2,  # tasks that start after their request, or share their name with others
+    # 2: tasks that start after their request, or share their name with others. 3: many at once.
+    "propagation.lost": 3,
     "propagation.leaked": 3,  # 2: a parent that is still open. 3: timers and consumers.
     # 2: waits that end when another request releases a slot. 3: a query of several spans holds it.
     "pattern.queue": 3,

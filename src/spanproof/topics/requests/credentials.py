@@ -121,7 +121,9 @@ def _find_in_statements(attributes: CallAttributes) -> Iterator[tuple[str, Int32
     may_show = statements.only(forms.matches(statement_secrets.may_show_secret))
     unified = combine_texts(statement_secrets.unify_values, may_show)
     shown = combine_texts(statement_secrets.name_secret, unified)
-    has_values = attributes.read_first_parameters().take(rows).matches(statement_secrets.is_value)
+    has_values = np.zeros(rows.size, np.bool_)
+    for values in attributes.read_first_parameters():
+        has_values |= values.take(rows).matches(statement_secrets.is_value)
     bound = combine_texts(
         statement_secrets.name_bound_secret, statements.only(has_values & ~shown.present)
     )

@@ -37,7 +37,7 @@ from spanproof.vocabulary.thresholds import MS, Thresholds
 _GRACES_NS: Final = (40 * MS, 10 * MS, 2 * MS)
 _LATE_GRACES_NS: Final = (250 * MS, 100 * MS)  # for a task that waits or computes before it calls
 _PAUSE_NS: Final = 40 * MS  # the longest between two calls of a burst, or a job and its receipt
-_ROOTS_MAX: Final = 32  # in a window; among more, none is known to belong to its request
+ROOTS_MAX: Final = 32  # the first ones of a window, which may belong to its request
 _NEARBY: Final = 4  # lengths of a window, on either side of it
 
 
@@ -149,7 +149,7 @@ def _list_hits(spans: Processes, roots: Int32, windows: _Windows) -> tuple[Int32
     first, last = (
         places.search(start[places.rows], process, time) for time in (windows.low, windows.high)
     )
-    n = np.where(last - first <= _ROOTS_MAX, last - first, 0)
+    n = np.minimum(last - first, ROOTS_MAX)
     window = np.repeat(windows.routes.rows, n)
     return window, places.rows[np.repeat(first - (np.cumsum(n) - n), n) + np.arange(window.size)]
 

@@ -53,7 +53,7 @@ from spanproof.topics.requests.lost.enclosures import (
     Processes,
     find_enclosed,
 )
-from spanproof.topics.requests.lost.followers import find_bursts, find_followers
+from spanproof.topics.requests.lost.followers import ROOTS_MAX, find_bursts, find_followers
 from spanproof.topics.requests.lost.joining import join_roots
 from spanproof.vocabulary.instrumentations import STEPS, Role
 from spanproof.vocabulary.otlp import SpanKind
@@ -224,6 +224,8 @@ def _tally_lost(limits: Thresholds, rows: Columns) -> Tally:
     holder = _add_followers(spans, rows, holder, limits)
     roots = rows_where(holder >= 0)
     in_request = spans.by_start(Groups.numbered(roots, holder[roots], len(spans)))
+    is_crowded = in_request.sizes[holder[roots]] >= ROOTS_MAX
+    revision[roots[is_crowded & (revision[roots] == 2)]] = 3
 
     def describe(case: int) -> tuple[Int64, Facts]:
         request = int(holder[roots[case]])

@@ -43,7 +43,7 @@ _MANY_MAX: Final = 30
 _HTTP_AT_ONCE: Final = 24
 _MANY_IN_REVISION_1: Final = 30
 _BATCH_IN_REVISION_1: Final = r"(?i)\bOFFSET\b|\b(?:IN|ANY)\s*\("
-_COMPARED_MAX: Final = 20  # different statements of a series
+_COMPARED_MAX: Final = 20  # different statements of a series, which suffice to refuse an excuse
 _BULK: Final = (  # a word at the start or the end of an operation
     r"(?i:^(?:batch|bulk|scan)|getMore|(?:insert|update|delete)Many|^Transact\w+Items$"
     r"|^(?:M[GS]ET|msearch|scroll|pipelined?|UploadPart)$)|(?<!^Get)(?:Batch|Bulk|Scan)$"
@@ -268,7 +268,7 @@ def _test_statements(
     chosen: Mask,
     test: Callable[[str, Sequence[str]], bool],
 ) -> Mask:
-    """For the chosen series: `test` of the shape and of the first statements that differ."""
+    """For the chosen series: whether `test` excuses their shape and their different statements."""
     statement = requests.attributes.statement
 
     @cache
@@ -277,8 +277,10 @@ def _test_statements(
         return test(keys.text.dictionary[shape].as_py(), texts)
 
     own = (statement.codes[series.members(nth)].tolist() for nth in rows_where(chosen).tolist())
-    distinct = (tuple(dict.fromkeys(codes))[:_COMPARED_MAX] for codes in own)
-    return np.array([*map(run, keys.text.codes[chosen].tolist(), distinct)], np.bool_)
+    distinct = (tuple(dict.fromkeys(codes)) for codes in own)
+    pairs = zip(keys.text.codes[chosen].tolist(), distinct, strict=True)
+    excused = [run(shape, codes[:_COMPARED_MAX]) and run(shape, codes) for shape, codes in pairs]
+    return np.array(excused, np.bool_)
 
 
 def _ask_for_items(requests: Requests, series: Groups, limits: Thresholds) -> Mask:
