@@ -1,10 +1,11 @@
 """`why` finds a change however much else there is, or says that it has not looked."""
 
 import pytest
-from tests.support.field_worlds import CLIENT, MS, SERVER, T0, S, World, host
+from tests.support.field_worlds import CLIENT, INTERNAL, MS, SERVER, T0, S, World, host
 
 import spanproof
 from spanproof.findings import FINDINGS_MAX
+from spanproof.page.why import describe_why
 
 pytestmark = pytest.mark.integration
 
@@ -33,6 +34,38 @@ def test_values_that_were_not_compared_are_no_pass(n_values, status, counts):
     report = spanproof.why(world.table, by="customer", counts=counts, names=False)
     assert report.exit_status == status
     assert ("10 most frequent of 11 values" in report.headline) is bool(status)
+    assert (describe_why(report).outcome == "Not all values were compared") is bool(status)
+
+
+@pytest.mark.parametrize("fails", [False, True])
+def test_a_failure_is_found_beside_4000_busier_operations(fails):
+    world = World(1)
+    for nth in range(60):
+        root = serve(world, nth, "/home")
+        for step in range(4001 if nth % 10 == 0 else 0):
+            world.span(APP, f"step {spell(step)}", INTERNAL, root.start, root.start + MS, root)
+        if nth in (5, 15, 47, 52, 57):
+            error = "boom" if fails and nth > 40 else None
+            world.span(APP, "rare", INTERNAL, root.start, root.start + MS, root, error=error)
+    assert spanproof.why(world.table, names=False).changed is fails
+
+
+@pytest.mark.parametrize("fails", [False, True])
+def test_one_large_failing_request_does_not_hide_a_failure_of_several(fails):
+    def record(is_later):
+        world = World(1)
+        for nth in range(200):
+            root = serve(world, nth, "/home")
+            error = "boom" if fails and is_later and nth % 20 == 1 else None
+            world.span(APP, "rare", INTERNAL, root.start, root.start + MS, root, error=error)
+        error = "cancelled" if is_later else None
+        for step in range(45 * 40):
+            name = f"step {spell(step % 45)}"
+            world.span(APP, name, INTERNAL, root.start, root.start + MS, root, error=error)
+        return world.table
+
+    report = spanproof.why(before=record(False), during=record(True), names=False)
+    assert report.changed is fails
 
 
 @pytest.mark.parametrize("n_usual", [7, 9])

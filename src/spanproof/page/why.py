@@ -98,7 +98,7 @@ def _find_outcome(diagnosis: Diagnosis, better: list[Difference]) -> tuple[Tone,
         is_slower = not suspects or any(suspect.time_share > 0 for suspect in suspects)
         return "warning", "Requests are slower" if is_slower else "Requests behave differently"
     if diagnosis.too_few:
-        return "unknown", TOO_FEW
+        return "unknown", "Not all values were compared" if diagnosis.is_partial else TOO_FEW
     has_improved = any(each.tone == "passed" for each in better)
     return "passed", "It got better" if has_improved else "Nothing got worse"
 

@@ -63,6 +63,7 @@ def compare_counts(telemetry: Telemetry, division: Division) -> Diagnosis:
     return Diagnosis(
         changed=bool(rises),
         too_few=too_few,
+        is_partial=bool(division.untried),
         headline=headline,
         quotes_cause=bool(rises),
         before=describe_period(telemetry, division, BEFORE),

@@ -78,7 +78,8 @@ def find_deviations(split: Split, sort: Sort, marks: Marks, eligible: Mask) -> I
     Of an operation and its instances, the most surprising is kept. `eligible` is by row.
     """
     scene = split.scene
-    every, marks = marks, marks.take(eligible[marks.row])
+    hidden = marks.take(~eligible[marks.row] & (split.side[marks.row] == DURING))
+    marks = marks.take(eligible[marks.row])
     if not marks.row.size:
         return
     rows = rows_where(eligible)
@@ -98,18 +99,18 @@ def find_deviations(split: Split, sort: Sort, marks: Marks, eligible: Mask) -> I
     for number in np.flatnonzero(may_be_significant).tolist():
         marked, peers = marks.take(by_mark.members(number)), spans.members(operation[number])
         deviation = _test_mark(split, sort, marked, peers, needed)
-        if deviation and (deviation.appears or not _has_moved(split, deviation, every, eligible)):
+        if deviation and (deviation.appears or not _has_moved(split, deviation, hidden)):
             yield deviation
 
 
-def _has_moved(split: Split, deviation: Deviation, every: Marks, eligible: Mask) -> bool:
+def _has_moved(split: Split, deviation: Deviation, hidden: Marks) -> bool:
     """Whether a mark only seems to vanish, because the spans that have it now fail."""
     scene = split.scene
-    rows = every.row[every.mark == deviation.marked.mark[0]]
-    rows = rows[(scene.operation[rows] == deviation.operation) & (split.side[rows] == DURING)]
+    rows = hidden.row[hidden.mark == deviation.marked.mark[0]]
+    rows = rows[scene.operation[rows] == deviation.operation]
     if deviation.instance >= 0:
         rows = rows[scene.instance[rows] == deviation.instance]
-    n_hidden, (k0, n0, k1, n1) = int(np.count_nonzero(~eligible[rows])), deviation.counts
+    n_hidden, (k0, n0, k1, n1) = rows.size, deviation.counts
     before, during = k0 / n0, (k1 + n_hidden) / (n1 + n_hidden)
     return during >= before or not _is_large(deviation.sort, before, during)
 

@@ -224,4 +224,5 @@ class Diagnosis:
     vanished: tuple[FindingLine, ...] = ()  # also if there is no suspect
     notes: tuple[str, ...] = ()  # what was not compared, and what was assumed
     sample: Sample | None = None
+    is_partial: bool = False  # internal; not all values of an attribute were compared
     quotes_cause: bool = False  # internal; the headline has the first suspect's first evidence

@@ -23,7 +23,7 @@ from spanproof.table.grouping import mask_of, number_keys, rows_where
 _N_BINS: Final = 40
 N_INTERVALS: Final = _N_BINS**2 // 2
 _BASELINE_MIN: Final = 8  # requests
-_SERIES_MAX: Final = 4000  # of one sort, the busiest
+_SPANS_MIN: Final = 5  # of a series; an interval needs two before it and three in it
 _JITTER_NS: Final = 1e6
 _PAUSE_FACTOR: Final = 5  # times the usual length of a bin
 _VARIANCE_MIN: Final = 0.01
@@ -67,14 +67,14 @@ def _sum_series(
     far_end = scene.instance[np.where(scene.answer[rows] >= 0, scene.answer[rows], rows)]
 
     def add_up(series: Integers, values: Float64) -> tuple[Float64, Float64, Float64]:
-        sizes = np.bincount(series)
-        rank = np.full(sizes.size, _SERIES_MAX)
-        busiest = np.argsort(-sizes, kind="stable")[:_SERIES_MAX]
-        rank[busiest] = np.arange(busiest.size)
-        cell, shape = rank[series] * n_bins + bins, (_SERIES_MAX + 1, n_bins)
+        is_used = (np.bincount(series) >= _SPANS_MIN) & (np.bincount(series, values != 0) > 0)
+        used = np.flatnonzero(is_used)
+        rank = np.full(is_used.size, used.size)
+        rank[used] = np.arange(used.size)
+        cell, shape = rank[series] * n_bins + bins, (used.size + 1, n_bins)
         n, total, squares = (
             np.bincount(cell, each, shape[0] * shape[1])
-            .reshape(shape)[: busiest.size]
+            .reshape(shape)[: used.size]
             .astype(np.float64)
             for each in (None, values, values * values)
         )

@@ -23,7 +23,6 @@ from spanproof.diagnosis.why.statistics import beta_binomial_surprise, likelihoo
 from spanproof.table.grouping import mask_of, number_keys, rows_where
 
 _HITS_MAX: Final = 12
-_CANDIDATES_MAX: Final = 40  # that are tested exactly in one round
 _ROUNDS_MAX: Final = 100
 _MARGIN: Final = 2.0  # how far the odds may rise by themselves
 _CELL_STRENGTH: Final = 10  # spans at its place's rate that are added to a cell's baseline
@@ -145,6 +144,7 @@ class _Search:
         sizes = np.bincount(family, self._sum(self.n)[:, -1] > 1)
         self.needed = [split.surprise_min(int(max(n_places, size))) for size in sizes]
         self.flagged = np.flatnonzero((level > 0) & (self.side == DURING)).astype(np.int32)
+        self.refuted: set[tuple[int, float]] = set()  # a test holds until it loses spans
 
     def _sum(self, by_cell: Float64) -> Float64:
         """Add up an array by [cell, level] to one by [hypothesis, level]."""
@@ -160,10 +160,12 @@ class _Search:
         # The ratio is cheap, and orders the candidates for the exact test. It is rounded so that
         # hypotheses that fit equally well tie, and the earlier family wins.
         ratios = likelihood_ratio(k, n, expected).round(9)
-        for flat in np.argsort(-ratios, axis=None, kind="stable")[:_CANDIDATES_MAX].tolist():
+        for flat in np.argsort(-ratios, axis=None, kind="stable").tolist():
             best, nth = divmod(flat, len(self.levels))
             if ratios[best, nth] < min(self.needed):
                 break
+            if (test := (flat, n[best, nth])) in self.refuted:
+                continue
             chosen = mask_of(self.cell[self.hypothesis == best], len(cells)) & (self.n[:, nth] > 0)
             bad = self.flagged[
                 chosen[cells.number[self.flagged]] & (self.level[self.flagged] > nth)
@@ -180,6 +182,7 @@ class _Search:
                 is_baseline = places[cells.place][cells.number] & (self.side == BEFORE)
                 members = rows_where(chosen[cells.number] | is_baseline)
                 return Hit(family, key, nth + 1, surprise, bad, members), chosen
+            self.refuted.add(test)
         return None
 
 

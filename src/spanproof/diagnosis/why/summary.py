@@ -92,6 +92,7 @@ def diagnose(
     return Diagnosis(
         changed=changed,
         too_few=too_few,
+        is_partial=bool(division.untried),
         headline=first.text,
         quotes_cause=first.quotes_cause,
         before=before,

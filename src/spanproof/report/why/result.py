@@ -50,7 +50,7 @@ class WhyReport(Diagnosis):
         from spanproof.drawing.json_text import written
 
         document = {"schema": SCHEMA, **_to_plain(self)}
-        del document["quotes_cause"]  # it concerns only the layout of the text
+        del document["quotes_cause"], document["is_partial"]  # they concern only the layout
         if self.sample is None:
             del document["sample"]
         return written(document)
