@@ -310,6 +310,7 @@ def test_the_database_stays_bounded_and_keeps_its_counts(quick, monkeypatch):
         quick.send(*make_holed(trace))
     quick.settle(8)
     assert [(one.services, one.count) for one in quick.findings] == [(["b"], 6)]
+    assert any("were dropped" in one.reason for one in quick.progress.unchecked)
     with closing(sqlite3.connect(locate_database(quick.directory))) as connection:
         assert connection.execute("SELECT count(*) FROM occurrences").fetchone() == (3,)
 

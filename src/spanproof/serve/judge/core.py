@@ -254,6 +254,7 @@ class Judge:
         state.unchecked, state.open_unchecked = state.list_unchecked(), {}
         state.window = window.open_next()
         if n_dropped := self._database.close_window(window.number):
+            state.add_unchecked("all", "too many findings, so older ones were dropped", n_spans)
             self._send(Notice(f"too many findings: dropped the {n_dropped:,} seen longest ago"))
 
     def _commit(self) -> None:
