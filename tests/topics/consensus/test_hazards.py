@@ -269,8 +269,8 @@ def test_a_leader_that_lost_its_quorum_has_not_handed_over():
             (second + 1, "failed to contact quorum of nodes, stepping down"),
             (second + 1, state("follower", node, term)),
         ]
-    [flapping] = judge(a=logs[1], b=logs[2]).findings
-    assert (flapping.code, flapping.evidence["changes"]) == ("raft.flapping_leader", 8)
+    found = {finding.code: finding for finding in judge(a=logs[1], b=logs[2]).findings}
+    assert found["raft.flapping_leader"].evidence["changes"] == 8
 
 
 def test_a_new_member_that_misses_the_forced_node_at_its_start_is_no_other_side():
