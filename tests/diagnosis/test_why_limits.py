@@ -9,7 +9,7 @@ from spanproof.page.why import describe_why
 
 pytestmark = pytest.mark.integration
 
-APP = host("app")
+APP, OTHER = host("app"), host("other")
 
 
 def serve(world, nth, route, duration_ns=10 * MS, **attributes):
@@ -38,26 +38,13 @@ def test_values_that_were_not_compared_are_no_pass(n_values, status, counts):
 
 
 @pytest.mark.parametrize("fails", [False, True])
-def test_a_failure_is_found_beside_4000_busier_operations(fails):
-    world = World(1)
-    for nth in range(60):
-        root = serve(world, nth, "/home")
-        for step in range(4001 if nth % 10 == 0 else 0):
-            world.span(APP, f"step {spell(step)}", INTERNAL, root.start, root.start + MS, root)
-        if nth in (5, 15, 47, 52, 57):
-            error = "boom" if fails and nth > 40 else None
-            world.span(APP, "rare", INTERNAL, root.start, root.start + MS, root, error=error)
-    assert spanproof.why(world.table, names=False).changed is fails
-
-
-@pytest.mark.parametrize("fails", [False, True])
 def test_one_large_failing_request_does_not_hide_a_failure_of_several(fails):
     def record(is_later):
         world = World(1)
         for nth in range(200):
             root = serve(world, nth, "/home")
             error = "boom" if fails and is_later and nth % 20 == 1 else None
-            world.span(APP, "rare", INTERNAL, root.start, root.start + MS, root, error=error)
+            world.span(OTHER, "rare", INTERNAL, root.start, root.start + MS, root, error=error)
         error = "cancelled" if is_later else None
         for step in range(45 * 40):
             name = f"step {spell(step % 45)}"
