@@ -35,6 +35,7 @@ class CheckResult:
     reason: str  # why violated or unknown; what was found where it holds
     missing: tuple[str, ...] = ()  # the fields for want of which it is unknown
     assumed: tuple[str, ...] = ()  # what it took for granted, each with what changes it
+    lacking: str = ""  # internal; what it has not checked, also if it is violated
 
 
 class Pictures:

@@ -91,6 +91,7 @@ def result_of(judgement: Judgement, failing: AbstractSet[str], registry: Registr
         reason=reason,
         missing=judgement.missing if verdict is Verdict.UNKNOWN else (),
         assumed=judgement.assumed,
+        lacking=judgement.lacking,
     )
 
 

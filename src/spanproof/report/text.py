@@ -198,12 +198,13 @@ def _list_unknown(report: Report, *, told: str = "") -> Iterator[Line]:
     """Without the reason that the first line has `told`."""
     reasons: dict[str, list[str]] = {}
     for result in report.checks:
-        if result.verdict is Verdict.UNKNOWN and result.reason != told:
-            # Each reason of a replay is about other routes, and has a remedy of its own.
-            for reason in (
-                result.reason.split("; ") if result.check == "replay" else [result.reason]
-            ):
-                reasons.setdefault(reason, []).append(printable(result.check))
+        is_untold = result.verdict is Verdict.UNKNOWN and result.reason != told
+        own = [result.reason] if is_untold else []
+        if result.check == "replay":  # each reason is about other routes, even beside a race
+            own = [result.lacking] if result.verdict is Verdict.VIOLATED else own
+            own = [reason for joined in own for reason in joined.split("; ") if reason]
+        for reason in own:
+            reasons.setdefault(reason, []).append(printable(result.check))
     for reason, checks in reasons.items():
         unknown = ("unknown", VERDICT_STYLE[Verdict.UNKNOWN])
         yield Line(0, unknown, f": {', '.join(checks)}: {printable(reason, MESSAGE_MAX)}")

@@ -176,3 +176,9 @@ def test_a_proof_that_is_replaced_before_any_edit_is_no_finding(tmp_path, versio
     replaced = Record("POST /a", version, decided=(proof.code, proof.key, "replaced", ""))
     assert len(check(tmp_path, proven, replaced).findings) == n_findings
     assert len(check(tmp_path, proven, replaced, proven).findings) == 1
+
+
+def test_a_race_does_not_hide_the_routes_that_were_not_raced(tmp_path):
+    race, skip = Record("POST /a", 1, PROOFS[BY_HARM[0]]), Record("POST /b", skipped="no room")
+    assert "unknown: replay: POST /b was not raced: no room" in str(check(tmp_path, race, skip))
+    assert "unknown: " not in str(check(tmp_path, race))
