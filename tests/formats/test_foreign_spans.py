@@ -140,7 +140,7 @@ def test_a_follower_is_not_waited_for(reference, waited):
 
     references = [{"refType": reference, "traceID": TRACE, "spanID": ROOT}]
     spans = [span(ROOT, "client", 0), span(CHILD, "server", 1000, references=references)]
-    outlives = bool(spanproof.check(spans).counts)
+    outlives = bool(spanproof.check(spans, ignore=["convention"]).counts)
     spans[1]["duration"] = 3000
     path = {row.operation[1] for row in spanproof.critical_path(spans).by_operation}
     assert ("server" in path, outlives) == (waited, waited)

@@ -48,7 +48,7 @@ def test_findings_and_formats_for_programs_do_not_pay_for_the_line(monkeypatch):
 
 def test_a_failed_call_does_not_hide_where_most_time_goes():
     failing = check(traced([REQUEST[0], REQUEST[1]._replace(error=True)]))
-    assert set(failing.counts) == {"status.origin"}
+    assert set(failing.counts) == {"status.origin", "convention.unknown_service"}
     assert failing.text().splitlines()[1].startswith("most time: ")
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from typing import Final, Unpack
+from typing import Unpack
 
 from spanproof.calls.waits import waits_of
 from spanproof.diagnosis.causes import fold_causes
@@ -25,8 +25,6 @@ from spanproof.report.judging import run_checks
 from spanproof.rules.check import Check
 from spanproof.topics.registry import add_checks
 from spanproof.topics.speed.critical import Until, calls_of, critical_rows
-
-_OF_SERVICE: Final = "convention.unknown_service"  # its span is any one, and each row has the name
 
 
 def draw(
@@ -125,11 +123,7 @@ def _judged(
     for each in judgements:
         if each.stopped_by == "mistake":
             raise UsageError(f"{each.check}: {each.lacking}")
-    findings = [
-        finding
-        for finding in fold_causes(judgements, registry).findings
-        if finding.rows and finding.code != _OF_SERVICE
-    ]
+    findings = [f for f in fold_causes(judgements, registry).findings if f.rows]
     drawer = Drawer(recording.order, registry.list_codes(), len(recording.left_out))
     return drawer, drop_own_evidence(findings, registry)
 

@@ -28,6 +28,7 @@ from spanproof.vocabulary.otlp import StatusCode
 _LABEL_ROOM: Final = 32  # characters that a waterfall shows, about
 _REVERSED: Final = "causality.reversed_edge"
 _REPEATED: Final = "pattern.n_plus_one"  # names a request, then examples of the call it repeats
+_OF_SERVICE: Final = "convention.unknown_service"  # its span is any one, and each bar has the name
 _BETWEEN_STARTS: Final = {"parent_start": "parent", "link_start": "link"}  # kind: as arrows say
 
 
@@ -129,7 +130,7 @@ class Drawer:
         equal siblings share a bar, unless they failed or a finding names them. A finding
         about the repetition itself is shown on the shared bar.
         """
-        findings = _told_once(findings)
+        findings = _told_once([f for f in findings if f.code != _OF_SERVICE])
         whole, depth = self.rows(trace)
         failed = whole[labels.attributes.failed[whole]].tolist() if labels else []
         apart = chain(failed, *(f.rows[:1] if f.code == _REPEATED else f.rows for f in findings))
