@@ -36,7 +36,7 @@ def quick():
 @app.route("/slow", methods=["GET", "POST"])
 def slow():
     if os.getpid() == PROCESS:  # the replays need not take so long
-        time.sleep(0.9)
+        time.sleep(1.5)
     return add_mark()
 
 
