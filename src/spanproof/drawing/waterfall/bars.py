@@ -130,7 +130,7 @@ class Drawer:
         equal siblings share a bar, unless they failed or a finding names them. A finding
         about the repetition itself is shown on the shared bar.
         """
-        findings = _told_once([f for f in findings if f.code != _OF_SERVICE])
+        findings = _told_once(findings)
         whole, depth = self.rows(trace)
         failed = whole[labels.attributes.failed[whole]].tolist() if labels else []
         apart = chain(failed, *(f.rows[:1] if f.code == _REPEATED else f.rows for f in findings))
@@ -249,7 +249,8 @@ def _edge(finding: Finding) -> str:
 
 
 def _told_once(findings: Sequence[Finding]) -> list[Finding]:
-    """Each reversed edge once, under the code of its cause where it has one."""
+    """Each reversed edge once, under the code of its cause where it has one; no service's name."""
+    findings = [f for f in findings if f.code != _OF_SERVICE]
     judged = {(f.rows, _edge(f)) for f in findings if f.code != _REVERSED and _edge(f)}
     return [
         replace(f, code=f.explained_by or f.code) if f.code == _REVERSED else f
