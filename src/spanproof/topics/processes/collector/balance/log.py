@@ -79,7 +79,7 @@ class _Copies:
         if self._is_last and not self._earlier:
             return False
         fields = line.fields
-        said = (
+        content = (
             repr(line.time),
             line.kind,
             fields.subject,
@@ -88,12 +88,12 @@ class _Copies:
             fields.message,
         )
         if fields.resource.instance:
-            keys = [hash((fields.resource.instance, said))]
+            keys = [hash((fields.resource.instance, content))]
         else:
             if line.kind == "start":
                 self._starts[line.stream] = repr(line.time)
             starts = dict.fromkeys([self._starts.get(line.stream), None])
-            keys = [hash((line.stream, start, said)) for start in starts]
+            keys = [hash((line.stream, start, content)) for start in starts]
         if self._is_last and keys[0] not in self._earlier:
             return False
         self._own.update(keys)
@@ -250,8 +250,8 @@ class LogReader:
             if len(known) >= TOPICS_MAX:
                 self.overflow = self.overflow or self._here
                 return
-            said = f"{fields.msg.strip()} {error}".strip() if kind in _QUOTED_WHOLE else error
-            messages = known[topic] = Messages(*self._here, said[:_QUOTED_MAX])
+            quote = f"{fields.msg.strip()} {error}".strip() if kind in _QUOTED_WHOLE else error
+            messages = known[topic] = Messages(*self._here, quote[:_QUOTED_MAX])
         n_items = _count_items(kind, line, error)
         messages.n_lines += 1
         messages.n_items += n_items
