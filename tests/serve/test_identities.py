@@ -1,16 +1,13 @@
 """The server tells faults apart by their identities, and stores them under their fingerprints."""
 
 import pytest
-from tests.support.field_worlds import CLIENT, SERVER, host
 from tests.support.judged_store import STATUS, judged_store, make_options
 from tests.support.loop_worlds import AUTHOR, COVER, loop, storms
 from tests.support.request_worlds import Script
 
 import spanproof
 from spanproof.report.known import baseline_of, fingerprint
-from spanproof.serve.faults.decisions import Decisions
 from spanproof.serve.faults.reading import StoredFaults
-from spanproof.serve.faults.states import Decision
 
 pytestmark = pytest.mark.integration
 
@@ -57,31 +54,3 @@ def test_a_later_baseline_hides_only_the_fault_that_it_knows(store, tmp_path):
         store.wait(1)
         (card,) = StoredFaults(store.directory).describe(STATUS).cards
         assert place[1] not in card.message
-
-
-def ask_graphql(operation, table, seed):
-    """A request with a loop. Without an operation, it is as release 0.3.0 recorded it."""
-    world, web, name = Script(seed), host("web"), "POST /graphql"
-    about = {"http.request.method": "POST", "http.route": "/graphql"}
-    if operation:
-        about |= {"graphql.operation.name": operation, "spanproof.former.second.names": name}
-        name += f" ({operation})"
-    request = world.add(web, name, SERVER, 0, 40, None, about, library="spanproof.probe")
-    query = {"db.system.name": "mysql", "db.query.text": f"SELECT a FROM {table} WHERE id = ?"}
-    for nth in range(12):
-        world.add(web, "SELECT", CLIENT, nth, 1, request, query, library="spanproof.probe")
-    return world
-
-
-def test_a_mute_outlasts_the_new_name_of_its_request(store, tmp_path):
-    send_in_new_window(store, ask_graphql("", "books", 0))
-    [old] = store.findings
-    fault, _finding = StoredFaults(tmp_path).find_fault(old.fingerprint)
-    Decisions(tmp_path).record(fault.id, Decision("muted", 0, fault.summary.entries))
-    store.writer.clear("delete")
-    send_in_new_window(store, ask_graphql("Titles", "books", 1))
-    send_in_new_window(store, ask_graphql("Titles", "authors", 2))
-    states = {one.state: one.message for one in store.findings}
-    assert "(Titles)" in states["muted"]
-    assert "FROM books" in states["muted"]
-    assert "FROM authors" in states["open"]

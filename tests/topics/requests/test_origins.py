@@ -75,7 +75,7 @@ def test_one_origin_takes_over_a_stored_fault_and_the_other_gets_its_own(tmp_pat
         [other] = check(("/a", [send(**{"spanproof.orm.name": "django"})] * 12)).findings
         assert identities.assign_fault(other) not in (first, second)
         (path := tmp_path / "known.json").write_text(baseline_of([before])[0])
-        assert identities.is_known(first, known((), path), {})
+        assert identities.is_known(first, known((), path))
 
 
 def test_an_origin_is_muted_if_each_of_its_loops_was():

@@ -23,7 +23,6 @@ from spanproof.page.faults.diagrams import assign_pictures, draw_diagram
 from spanproof.page.faults.ignoring import choose_services
 from spanproof.page.faults.spans import RecordedSpans
 from spanproof.recording import Recording
-from spanproof.report.former_names import list_renamed
 from spanproof.report.known import list_entries
 from spanproof.serve.faults.cases import CASE, spell_ids
 from spanproof.serve.faults.exposure import Affected
@@ -197,7 +196,6 @@ def _describe_fault(fault: Fault, findings: list[NamedFinding], place: int) -> S
             for one in list(named.values())[:ENTRIES_MAX]
             for entry in list_entries(one)
         ][:ENTRIES_MAX],
-        renamed=list_renamed(list(named.values())[:ENTRIES_MAX]),
     )
 
 

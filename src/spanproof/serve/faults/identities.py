@@ -19,7 +19,6 @@ from typing import Final
 
 from spanproof.findings.faults import NamedFinding, hash_names, identify
 from spanproof.report.fingerprints import fingerprint
-from spanproof.report.former_names import find_renamed
 from spanproof.report.known import Known
 
 _IDENTITIES_MAX: Final = 100_000
@@ -65,20 +64,14 @@ class Identities:
         apart = {name for name, fault in found.items() if self._find(_name_claim(fault))}
         return sorted({name if name in apart else fault for name, fault in found.items()} - {""})
 
-    def is_known(self, fault: str, known: Known, renamed: dict[str, list[str]]) -> bool:
-        """Whether the baseline has all that was seen of a fault. `renamed` is its summary's."""
+    def is_known(self, fault: str, known: Known) -> bool:
+        """Whether the baseline has all that was seen of a fault."""
         if not known.baseline:
             return False
         series = self._list(fault)
         if not series:
             return fault in known.baseline
-        return all(  # a summary does not say whether it is of a test
-            known.has(identity, released)
-            or find_renamed(
-                renamed.get(identity, ()), known.identities, known.outdated, of_test=True
-            )
-            for identity, released in series
-        )
+        return all(known.has(identity, released) for identity, released in series)
 
     def compact(self) -> None:
         self._execute(
