@@ -44,8 +44,8 @@ class Network:
 Path("rounds.jsonl").unlink(missing_ok=True)
 recorder, network = Recorder({"service.name": "store"}, path="rounds.jsonl"), Network()
 tracer = recorder.get_tracer("store")
-raft = {node: RaftTracer(node, NODES, tracer=tracer, transport=network) for node in NODES}
-paxos = {node: PaxosTracer(node, NODES, tracer=tracer, transport=network) for node in NODES}
+raft = {node: RaftTracer(tracer, node, NODES, transport=network) for node in NODES}
+paxos = {node: PaxosTracer(tracer, node, NODES, transport=network) for node in NODES}
 
 for node, other, n in (("a", "b", 1), ("b", "a", 2)):
     network.down = other

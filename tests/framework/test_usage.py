@@ -1,11 +1,10 @@
-"""The classes work as the document uses them, and also as the releases did."""
+"""The classes work as the document uses them, and in no second way."""
 
 import asyncio
 import copy
 import enum
 import pickle
 import random
-import threading
 
 import pytest
 from tests.support.properties import draw_seeds
@@ -24,7 +23,6 @@ from spanproof.framework import (
 )
 from spanproof.framework.turing import STATES_MAX
 from spanproof.runtime import Recorder, turing
-from spanproof.runtime.propagation import clock_of, with_clock
 
 NODES = ["a", "b", "c"]
 
@@ -52,7 +50,7 @@ def attributes(recorder, key):
 # -- VectorClock
 
 
-def test_statements_change_a_clock_in_place():
+def test_tick_and_merge_change_a_clock():
     sender, receiver = VectorClock(), VectorClock()
     sender.tick("web")
     receiver.merge(sender)
@@ -63,13 +61,11 @@ def test_statements_change_a_clock_in_place():
     assert sender.concurrent(receiver)
 
 
-def test_a_clock_whose_result_is_used_stays_as_it_was_released():
-    first = VectorClock({"web": 1})
-    later = first.tick("db").merge(VectorClock({"cache": 2}))
-    assert first.counts() == {"web": 1}
-    assert first.happens_before(first.tick("web"))
-    assert {first: 1, later: 2}[spanproof.VectorClock({"web": 1, "db": 1, "cache": 2})] == 2
-    assert pickle.loads(pickle.dumps(later)) == later
+def test_a_clock_changes_wherever_the_call_stands():
+    clock = VectorClock()
+    assert [clock.tick(node) for node in ("web", "db")] == [None, None]
+    assert list(map(clock.merge, [spanproof.VectorClock({"cache": 2})])) == [None]
+    assert clock.counts() == {"cache": 2, "db": 1, "web": 1}
 
 
 @pytest.mark.parametrize("seed", draw_seeds(5))
@@ -89,31 +85,27 @@ def test_clocks_that_change_agree_with_immutable_ones(seed):
 
 
 def test_no_other_clock_changes_with_one():
-    clock = VectorClock({"web": 1})
-    with CausalConsistencyTracker("db").receive_operation(clock) as record:
-        kept = [clock.merge(VectorClock()), copy.copy(clock), record.remote]
-    context = with_clock(clock)
+    clock, merged = VectorClock({"web": 1}), VectorClock()
+    merged.merge(clock)
+    with runtime.CausalConsistencyTracker("db").receive_operation(clock) as record:
+        kept = [merged, copy.copy(clock), pickle.loads(pickle.dumps(clock)), record.remote]
     clock.tick("web")
-    assert [each.counts() for each in (*kept, clock_of(context))] == [{"web": 1}] * 4
+    assert [each.counts() for each in kept] == [{"web": 1}] * 4
 
 
-def test_a_key_refuses_to_change():
-    clock = VectorClock({"web": 1})
-    seen = {clock}
-    with pytest.raises(UsageError, match="cannot change"):
+def test_only_the_immutable_clock_is_a_key():
+    assert len({spanproof.VectorClock({"web": 1}), spanproof.VectorClock().tick("web")}) == 1
+    with pytest.raises(TypeError, match="unhashable"):
+        hash(VectorClock())
+
+
+def test_a_refused_tick_leaves_the_clock_as_it_was():
+    clock = VectorClock({"web": 2**63 - 1})
+    with pytest.raises(LimitError):
         clock.tick("web")
-    assert clock in seen
-    assert clock["web"] == 1
-
-
-def test_the_clocks_of_a_tracker_are_still_instances():
-    class Mine(VectorClock):
-        pass
-
-    assert isinstance(CausalConsistencyTracker("web").clock, VectorClock)
-    assert isinstance(Mine(), VectorClock)
-    assert not isinstance(VectorClock(), Mine)
-    assert not isinstance({}, VectorClock)
+    with pytest.raises(UsageError):
+        clock.tick("")
+    assert clock.counts() == {"web": 2**63 - 1}
 
 
 # -- CausalConsistencyTracker
@@ -139,17 +131,16 @@ def test_a_tracker_runs_an_operation_and_sends_its_clock(recorder, tracer):
             await trackers[node].receive_operation(data, metadata)
 
     trackers = {"web": Tracker(tracer, "web"), "db": Tracker(tracer=tracer, node_id="db")}
-    assert asyncio.run(trackers["web"].trace_operation(lambda: 7)) == 7
     assert asyncio.run(trackers["web"].trace_operation(Write())) == "written"
-    assert not trackers["db"].records
+    assert not trackers["db"].vector_clock
     assert asyncio.run(trackers["web"].trace_operation(Write("db"))) == "written"
-    assert trackers["db"].vector_clock.counts() == {"db": 1, "web": 3}
-    assert attributes(recorder, "remote_clock") == ['{"web":3}']
+    assert trackers["db"].vector_clock.counts() == {"db": 1, "web": 2}
+    assert attributes(recorder, "remote_clock") == ['{"web":2}']
     assert_passes(recorder, "causality")
 
 
 def test_trackers_without_names_count_apart(tracer):
-    assert CausalConsistencyTracker(tracer).node != CausalConsistencyTracker(tracer).node
+    assert CausalConsistencyTracker(tracer).node_id != CausalConsistencyTracker(tracer).node_id
 
 
 def test_a_tracker_refuses_what_it_cannot_do(tracer):
@@ -158,32 +149,18 @@ def test_a_tracker_refuses_what_it_cannot_do(tracer):
         asyncio.run(tracker.trace_operation(Write("db")))
     with pytest.raises(TraceError):
         asyncio.run(tracker.receive_operation(b"", b"no clock"))
-    with pytest.warns(RuntimeWarning, match="`with`"):
-        tracker.trace_operation("write")
-    with pytest.warns(RuntimeWarning, match="`with`"):
-        tracker.receive_operation(VectorClock())
-    assert tracker.clock.counts() == {"web": 1}
-
-
-def test_a_tracker_keeps_its_released_usage(recorder, tracer):
-    web, db = CausalConsistencyTracker("web", tracer), CausalConsistencyTracker(node="db")
-    with web.trace_operation(name="order"):
-        stamp = web.carry("db")
-    with db.receive_operation(message=stamp, name="store") as record:
-        assert (record.name, record.clock.counts()) == ("store", {"db": 1, "web": 2})
-    assert len(recorder.table()) == 1
+    assert tracker.vector_clock.counts() == {"web": 1}
 
 
 # -- PiCalculusContext
 
 
-@pytest.mark.parametrize(("is_awaited", "is_named"), [(True, True), (True, False), (False, True)])
-def test_a_send_can_be_followed_by_its_receive(recorder, tracer, is_awaited, is_named):
+def test_a_send_can_be_followed_by_its_receive(recorder, tracer):
     async def main():
         context = PiCalculusContext(tracer)
-        made = await context.new_channel("ids") if is_awaited else context.new_channel("ids")
-        await context.send("ids" if is_named else made, 17)
-        return await context.receive(made)
+        await context.new_channel("ids")
+        await context.send("ids", 17)
+        return await context.receive("ids")
 
     assert asyncio.run(asyncio.wait_for(main(), 60)) == 17
     assert_passes(recorder, "channel")
@@ -203,59 +180,19 @@ def test_the_buffer_holds_a_hundred_messages(tracer):
     assert asyncio.run(asyncio.wait_for(main(), 60)) == list(range(101))
 
 
-def test_a_channel_that_is_used_as_released_has_no_buffer_until_it_is_named(recorder, tracer):
-    async def main():
-        context = PiCalculusContext(tracer)
-        channel = context.new_channel("ids")
-        send = asyncio.create_task(context.send(channel, 17))
-        await asyncio.sleep(0)
-        assert (send.done(), channel.depth) == (False, 0)
-        return await context.receive("ids"), await send
-
-    assert asyncio.run(asyncio.wait_for(main(), 60)) == (17, None)
-    assert_passes(recorder, "channel")
-
-
-def test_a_send_that_no_task_can_receive_warns(tracer):
-    async def main():
-        context = PiCalculusContext(tracer)
-        await context.send(context.new_channel("ids"), 17)
-
-    with pytest.raises(RuntimeWarning, match="no other task"):  # warnings are errors here
-        asyncio.run(main())
-
-
-def test_a_lone_task_can_send_to_a_thread_or_a_topic_without_a_warning(tracer):
-    context, received = PiCalculusContext(tracer), []
-    channel, topic = context.new_channel("ids"), runtime.Topic(tracer=tracer)
-    view, subscription = channel.for_threads(), topic.subscribe()
-    thread = threading.Thread(target=lambda: received.append(view.receive(timeout=60)))
-    thread.start()
-    asyncio.run(context.send(channel, 17))
-    asyncio.run(context.send(topic, 18))
-    thread.join()
-    assert [*received, asyncio.run(context.receive(subscription))] == [17, 18]
-
-
-def test_processes_are_replicated_by_count_or_by_message(recorder, tracer):
-    context, served = PiCalculusContext(tracer), []
+def test_a_process_is_replicated_a_number_of_times(recorder, tracer):
+    context = PiCalculusContext(tracer)
 
     async def ask():
         await context.send("jobs", "job")
         return "asked"
 
-    async def serve(job):
-        served.append(job)
-
     async def main():
-        jobs = await context.new_channel("jobs")
-        asked = await context.replicate(ask, 2) + await context.replicate(process=ask, count=1)
-        jobs.close()
-        await context.replicate(channel="jobs", process=serve)
-        return asked
+        await context.new_channel("jobs")
+        asked = await context.replicate(ask, 2)
+        return asked, await context.parallel(context.receive("jobs"), context.receive("jobs"))
 
-    assert asyncio.run(asyncio.wait_for(main(), 60)) == ["asked"] * 3
-    assert served == ["job"] * 3
+    assert asyncio.run(asyncio.wait_for(main(), 60)) == (["asked"] * 2, ["job"] * 2)
     assert_passes(recorder, "channel")
 
 
@@ -312,7 +249,8 @@ def test_an_argument_in_the_wrong_place_is_refused(recorder, tracer):
         (runtime.PaxosTracer, tracer, "a"),
         (runtime.CausalConsistencyTracker, tracer, "a"),
         (turing.TuringMachineTracer, tracer, "ab"),
-        (RaftTracer, recorder, "a"),
+        (runtime.RaftTracer, recorder, "a"),
+        (CausalConsistencyTracker, "a", tracer),
         (ChannelTracer, tracer, asyncio.Queue(), "jobs"),
         (TuringMachineTracer, tracer, "ab"),
     ]:
@@ -356,13 +294,8 @@ def test_a_step_says_whether_the_machine_has_halted(tracer):
     assert [machine.step() for _ in range(3)] == [False, False, True]
     assert (machine.result, machine.state) == ("accept", "accept")
     assert (machine.head, machine.tape) == (1, ["x", "x"])
-
-
-def test_a_step_of_a_given_machine_still_returns_its_transition(tracer):
-    machine = TuringMachineTracer("1RZ---", tracer=tracer)
-    assert [machine.step(), machine.step()] == [("Z", "1", "R"), None]
     with pytest.raises(UsageError, match="has ended"):
-        machine.run()
+        machine.step()
 
 
 @pytest.mark.integration

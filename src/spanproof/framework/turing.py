@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from itertools import product
-from typing import Any, Final, TypeAlias, overload
+from typing import Final, TypeAlias
 
 from opentelemetry.trace import Tracer
 
@@ -33,39 +33,9 @@ class TuringMachineTracer(live.TuringMachineTracer):
     `transition(state, symbol)` returns the next state, the symbol to write, and "L" or "R" (or
     "Left" or "Right"). A subclass can define it as a method. Where δ has no entry, it returns None
     or raises KeyError. The blank is "_", and the states "accept" and "reject" halt.
-
-    Given a `Machine` or its one-line notation, it is `spanproof.runtime.turing`'s tracer.
     """
 
-    _returns_halted = False
-
-    @overload
     def __init__(
-        self,
-        tracer: Tracer,
-        tape: Iterable[str],
-        head: int = 0,
-        state: str = "start",
-        *,
-        transition: Delta | None = None,
-    ) -> None: ...
-    @overload
-    def __init__(
-        self,
-        machine: Machine | str,
-        tape: str | Iterable[str] = "",
-        *,
-        tracer: Tracer | None = None,
-        reach: int = live.REACH,
-    ) -> None: ...
-    def __init__(self, *arguments: Any, **keywords: Any) -> None:
-        first = arguments[0] if arguments else keywords.get("machine")
-        if first is None or isinstance(first, Tracer):
-            self._start_on_tape(*arguments, **keywords)
-        else:
-            super().__init__(*arguments, **keywords)
-
-    def _start_on_tape(
         self,
         tracer: Tracer | None,
         tape: Iterable[str],
@@ -78,11 +48,11 @@ class TuringMachineTracer(live.TuringMachineTracer):
         if delta is None:
             raise UsageError(
                 "the machine has no transition function",
-                "pass transition=…, define the method transition, or give a Machine first",
+                "pass transition=…, or define the method transition",
             )
         cells = list(tape)
         super().__init__(tabulate(delta, state, cells), cells, tracer=tracer)
-        self._stepper.head, self._returns_halted = head, True
+        self._stepper.head = head
 
     @property
     def state(self) -> str:
@@ -101,14 +71,9 @@ class TuringMachineTracer(live.TuringMachineTracer):
         cells = now.window(min(now.first, 0), now.first + len(now.tape))
         return [self.machine.symbols[number] for number in cells]
 
-    def step(self) -> Any:
-        """Take one step, and return whether the machine has halted.
-
-        If a `Machine` was given first, return the transition instead, or None if there is none.
-        """
-        taken = super().step()
-        if not self._returns_halted:
-            return taken
+    def step(self) -> bool:  # type: ignore[override]  # the document's result, which `run` ignores
+        """Take one step, and return whether the machine has halted."""
+        super().step()
         if self._find_ending():
             self.close()
         return self.result is not None
@@ -126,7 +91,7 @@ def tabulate(delta: Delta, start: str, tape: list[str]) -> Machine:
         if len(states) > STATES_MAX or len(symbols) > SYMBOLS_MAX:
             raise LimitError(
                 f"the transition function has over {STATES_MAX:,} states or {SYMBOLS_MAX} symbols",
-                hint="a Turing machine has finitely many; give a larger one as a Machine",
+                hint="a Turing machine has finitely many; run a larger Machine with runtime.turing",
             )
     return Machine(
         states=tuple(states),

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 from spanproof.errors import UsageError
 from spanproof.findings import Verdict
 from spanproof.runtime.delivery import EVERYONE, CausalProcess, Delivery, Record, Stamp
-from spanproof.runtime.vector_clock import VectorClock
+from spanproof.runtime.vector_clock import BaseVectorClock, VectorClock
 from spanproof.vocabulary.attributes import (
     DELIVERY_VIOLATED,
     DESTINATION,
@@ -94,7 +94,7 @@ class CausalConsistencyTracker:
     @contextmanager
     def receive_operation(
         self,
-        message: Stamp | VectorClock | Mapping[str, Any] | Message | Context,
+        message: Stamp | BaseVectorClock | Mapping[str, Any] | Message | Context,
         name: str = "receive",
         attributes: Mapping[str, Any] | None = None,
     ) -> Iterator[Record]:
@@ -215,8 +215,10 @@ def _headers(message: Mapping[str, Any] | Message) -> dict[str, list[Any]]:
 
 def _read(message: object) -> tuple[Stamp | VectorClock, Context | None]:
     """(stamp, else clock; the context that it came in)."""
-    if isinstance(message, Stamp | VectorClock):
+    if isinstance(message, Stamp):
         return message, None
+    if isinstance(message, BaseVectorClock):
+        return VectorClock().merge(message), None  # a copy, since the framework's clock changes
     if not isinstance(message, Mapping | Message):
         raise UsageError(
             f"a {type(message).__name__} carries no clock",

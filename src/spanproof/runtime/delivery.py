@@ -25,7 +25,6 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterable
-from copy import copy
 from dataclasses import dataclass, field
 from typing import Final, Self
 
@@ -222,7 +221,7 @@ class CausalProcess:
     def receive(self, name: str, message: Stamp | VectorClock) -> Record:
         """Merge the message's clock into this process's clock, and then count the receive event."""
         # The record keeps this clock, and the framework's kind changes in place.
-        remote = copy(message.clock if isinstance(message, Stamp) else message)
+        remote = message.clock if isinstance(message, Stamp) else message
         merged = self.clock.merge(remote)
         clock = merged.tick(self.node)
         if isinstance(message, Stamp):

@@ -21,7 +21,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine
-from typing import Any, ClassVar
+from typing import Any
 
 from opentelemetry.trace import Tracer
 
@@ -46,15 +46,16 @@ class PiCalculusContext:
     await pi.parallel(pi.send(x, "hello"), pi.receive(x))
     """
 
-    _kind: ClassVar[type[Channel]] = Channel
-
     def __init__(self, tracer: Tracer | None = None) -> None:
         self._tracer = tracer
         self._tasks = TaskSpans(SpanWriter(tracer))
 
-    def new_channel(self, name: str = "x") -> Channel:
-        """Restriction, (νx): return a new channel, which is private until it is sent."""
-        channel = self._kind(name=name, tracer=self._tracer)
+    def new_channel(self, name: str = "x", *, capacity: int = 0) -> Channel:
+        """Restriction, (νx): return a new channel, which is private until it is sent.
+
+        With a `capacity`, it buffers that many messages.
+        """
+        channel = Channel(capacity, name=name, tracer=self._tracer)
         if channel.spans:
             channel.spans.tell(CHANNEL_NEW, {})
         return channel

@@ -14,7 +14,6 @@ Source: W3C Baggage (Working Draft), 3.2 and 3.3; OpenTelemetry specification, P
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from copy import copy
 from typing import Any, Final
 from urllib.parse import quote
 
@@ -53,7 +52,6 @@ _HEADERS_MAX: Final = 64
 
 def with_clock(clock: VectorClock, context: Context | None = None) -> Context:
     """The context with a clock in it, and without the stamp of another message."""
-    clock = copy(clock)  # the framework's clock changes in place
     context = baggage.remove_baggage(BAGGAGE_SENT_KEY, set_value(_SENT_KEY, None, context))
     return _with(BAGGAGE_KEY, baggage_text(clock.counts()), set_value(CLOCK_KEY, clock, context))
 

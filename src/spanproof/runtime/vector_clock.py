@@ -12,33 +12,19 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from typing import Final, Self
+from typing import Self
 
 from spanproof.errors import LimitError, TraceError, UsageError
-from spanproof.runtime.results import warn_if_result_discarded
 from spanproof.vocabulary import clock_text
 from spanproof.vocabulary.clock_text import BAGGAGE_KEY, COUNT_MAX, MEMBER_BYTES_MAX, NODES_MAX
 
-_UNCHANGED: Final = "this clock is immutable, so the call does nothing unless you assign its result"
-_IN_PLACE: Final = "; spanproof.framework.VectorClock changes in place"
 
+class BaseVectorClock:  # noqa: PLW1641 - only the immutable clock has a hash
+    """What the immutable vector clock shares with that of the framework, which changes in place."""
 
-class VectorClock:
-    """An immutable map from node names to counts, such as `VectorClock({"web": 3, "db": 1})`.
+    __slots__ = ("_counts",)
 
-    A count of 0 is the same as an absent node. `a < b` means "a happened before b", which is a
-    strict partial order, and `a <= b` also allows equality. Iteration yields the nodes in sorted
-    order. Every operation costs O(nodes). `tick` and `merge` return a new clock, and warn if you
-    discard it.
-
-    Raises UsageError unless each name has 1 to 1,024 characters and each count is an integer from 0
-    to 2⁶³ − 1. Raises LimitError for more than 10,000 nodes.
-    """
-
-    __slots__ = ("_counts", "_hash")
-
-    _counts: dict[str, int]
-    _hash: int | None
+    _counts: dict[str, int]  # replaced but never changed, so clocks can share it
 
     def __init__(self, counts: Mapping[str, int] | None = None) -> None:
         try:
@@ -47,50 +33,38 @@ class VectorClock:
             raise
         except TraceError as error:  # the caller's mistake, not an input's
             raise UsageError(error.found, error.hint) from None
-        self._hash = None
 
     @classmethod
     def _of(cls, counts: dict[str, int]) -> Self:
         """Of counts that were checked before; they are kept, not copied."""
         clock = cls.__new__(cls)
-        clock._counts, clock._hash = counts, None  # noqa: SLF001 - its own class
+        clock._counts = counts  # noqa: SLF001 - its own class
         return clock
 
-    def tick(self, node: str) -> Self:
-        """Return a new clock in which the count of `node` is one higher.
-
-        Raises LimitError if the count would exceed 2⁶³ − 1, or if there would be too many nodes.
-        """
+    def _count_event(self, node: str) -> dict[str, int]:
+        """Return the counts after one more event of `node`."""
         count = self._counts.get(node)
         if count is None:
-            ticked = self.merge(type(self)({node: 1}))
-        elif count >= COUNT_MAX:
+            return self._merge_counts(BaseVectorClock({node: 1}))
+        if count >= COUNT_MAX:
             raise LimitError(f"the count of node {node!r} is at its end", "", "use another name")
-        else:
-            ticked = self._of({**self._counts, node: count + 1})
-        warn_if_result_discarded(_UNCHANGED + _IN_PLACE)
-        return ticked
+        return {**self._counts, node: count + 1}
 
-    def merge(self, other: VectorClock) -> Self:
-        """Return a clock that has the greater of the two counts for each node."""
+    def _merge_counts(self, other: BaseVectorClock) -> dict[str, int]:
+        """Return the greater of the two counts for each node."""
         more = {n: c for n, c in other._counts.items() if c > self._counts.get(n, 0)}
         merged = {**self._counts, **more} if more else self._counts
         if len(merged) > NODES_MAX:
             raise LimitError(
                 f"a vector clock of {len(merged):,} nodes", "", f"at most {NODES_MAX:,} are kept"
             )
-        warn_if_result_discarded(_UNCHANGED + _IN_PLACE)
-        return self._of(merged) if more else self
+        return merged
 
-    def __copy__(self) -> Self:
-        """An immutable clock is its own copy, as a tuple is."""
-        return self
-
-    def happens_before(self, other: VectorClock) -> bool:
+    def happens_before(self, other: BaseVectorClock) -> bool:
         """Return whether no count is greater than in `other`, and at least one is less."""
         return self < other
 
-    def concurrent(self, other: VectorClock) -> bool:
+    def concurrent(self, other: BaseVectorClock) -> bool:
         """Return whether neither clock happens before the other. Equal clocks give False."""
         return not self <= other and not other <= self
 
@@ -112,29 +86,26 @@ class VectorClock:
         return {node: self._counts[node] for node in self}
 
     def __le__(self, other: object) -> bool:
-        if not isinstance(other, VectorClock):
+        if not isinstance(other, BaseVectorClock):
             return NotImplemented
         theirs = other._counts
         return all(count <= theirs.get(node, 0) for node, count in self._counts.items())
 
     def __lt__(self, other: object) -> bool:
-        if not isinstance(other, VectorClock):
+        if not isinstance(other, BaseVectorClock):
             return NotImplemented
         return self <= other and self._counts != other._counts
 
     def __ge__(self, other: object) -> bool:
-        return other <= self if isinstance(other, VectorClock) else NotImplemented
+        return other <= self if isinstance(other, BaseVectorClock) else NotImplemented
 
     def __gt__(self, other: object) -> bool:
-        return other < self if isinstance(other, VectorClock) else NotImplemented
+        return other < self if isinstance(other, BaseVectorClock) else NotImplemented
 
     def __eq__(self, other: object) -> bool:
-        return self._counts == other._counts if isinstance(other, VectorClock) else NotImplemented
-
-    def __hash__(self) -> int:
-        if self._hash is None:
-            self._hash = hash(frozenset(self._counts.items()))
-        return self._hash
+        return (
+            self._counts == other._counts if isinstance(other, BaseVectorClock) else NotImplemented
+        )
 
     def __reduce__(self) -> tuple[type[Self], tuple[dict[str, int]]]:
         return type(self), (self.counts(),)
@@ -173,6 +144,34 @@ class VectorClock:
         return cls._of(clock_text.clock_of_baggage(value))
 
 
+class VectorClock(BaseVectorClock):
+    """An immutable map from node names to counts, such as `VectorClock({"web": 3, "db": 1})`.
+
+    A count of 0 is the same as an absent node. `a < b` means "a happened before b", which is a
+    strict partial order, and `a <= b` also allows equality. Iteration yields the nodes in sorted
+    order. Every operation costs O(nodes). `tick` and `merge` return a new clock.
+
+    Raises UsageError unless each name has 1 to 1,024 characters and each count is an integer from 0
+    to 2⁶³ − 1. Raises LimitError for more than 10,000 nodes.
+    """
+
+    __slots__ = ()
+
+    def tick(self, node: str) -> Self:
+        """Return a new clock in which the count of `node` is one higher.
+
+        Raises LimitError if the count would exceed 2⁶³ − 1, or if there would be too many nodes.
+        """
+        return self._of(self._count_event(node))
+
+    def merge(self, other: BaseVectorClock) -> Self:
+        """Return a clock that has the greater of the two counts for each node."""
+        return self._of(self._merge_counts(other))
+
+    def __hash__(self) -> int:
+        return hash(frozenset(self._counts.items()))
+
+
 @dataclass(frozen=True, slots=True, order=True)
 class LamportClock:
     """An immutable Lamport clock, whose `time` is an integer from 0 to 2⁶³ − 1.
@@ -193,16 +192,12 @@ class LamportClock:
         """Return the clock after one more event (Lamport's rule IR1)."""
         if self.time >= COUNT_MAX:
             raise LimitError("the Lamport clock is at its end")
-        warn_if_result_discarded(_UNCHANGED)
         return type(self)(self.time + 1)
 
     def merge(self, other: LamportClock) -> Self:
         """Return the later of the two clocks."""
-        warn_if_result_discarded(_UNCHANGED)
         return type(self)(max(self.time, other.time))
 
     def receive(self, other: LamportClock) -> Self:
         """Return the clock after receiving a message sent at time `other` (Lamport's rule IR2)."""
-        later = self.merge(other).tick()
-        warn_if_result_discarded(_UNCHANGED)
-        return later
+        return self.merge(other).tick()

@@ -23,7 +23,7 @@ from tests.support.summary_spans import (
 import spanproof
 from spanproof import Verdict
 from spanproof.errors import UsageError
-from spanproof.framework import LogEntry, PaxosTracer, Promise, RaftTracer
+from spanproof.runtime.consensus import LogEntry, PaxosTracer, Promise, RaftTracer
 from spanproof.topics.consensus import paxos, raft
 from spanproof.topics.consensus.properties import _signature
 from spanproof.vocabulary.consensus import SUMMARIES

@@ -123,19 +123,6 @@ class PointToPoint(Sending, Receiving):
         Receiving.__init__(channel, other._outlet)
         return channel
 
-    def _is_rendezvous(self) -> bool:
-        return self._state.capacity == 0
-
-    def _add_buffer(self, capacity: int) -> None:
-        """Turn a rendezvous into a buffered channel. Sends that are waiting complete."""
-        if not self._is_rendezvous():
-            return
-        if self.spans:
-            self.spans.describe("buffered", capacity)
-        with LOCK:
-            self._state.capacity = capacity
-            self._state.admit()
-
 
 class Broadcast(Sending):
     """A channel that delivers each message to all of its current subscribers.

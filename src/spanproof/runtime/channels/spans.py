@@ -49,17 +49,13 @@ class ChannelSpans(SpanWriter):
     def __init__(self, kind: str, name: str | None, state: State, tracer: Tracer | None) -> None:
         super().__init__(tracer)
         self.name, self.id, _made_at = identify(name)
-        self.describe(kind, state.capacity)
-
-    def describe(self, kind: str, capacity: float) -> None:
-        """Set what every span says about the channel."""
         self.fixed: Fields = {
             names.CHANNEL_NAME: self.name,
             names.CHANNEL_ID: self.id,
             names.CHANNEL_KIND: kind,
         }
-        if capacity != float("inf"):
-            size = int(capacity)
+        if state.capacity != float("inf"):
+            size = int(state.capacity)
             self.fixed |= {names.CHANNEL_SIZE: size, names.CHANNEL_CAPACITY: size}
 
     @property

@@ -169,7 +169,7 @@ class NodeTracer:
         if send is None or not self._halves[0]:
             raise UsageError(
                 f"a round needs the voters, and a transport with the method {name}",
-                f"write {type(self).__name__}(node, voters, transport=…)",
+                f"pass the voters and transport=… to {type(self).__name__}",
             )
         return send
 
