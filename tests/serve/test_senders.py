@@ -156,16 +156,15 @@ def test_rotel_forwards_every_signal(doors, protocol):
     assert doors.store.spans() == spans_of(make_request())
 
 
-@pytest.mark.parametrize(("protocol", "name"), [("http", "HTTP"), ("grpc", "gRPC")])
-def test_an_exporter_that_tries_tls_is_reported_once(doors, protocol, name):
+def test_an_exporter_that_tries_tls_over_http_is_reported_once(doors):
     doors.receiver.refuse(Reason.MALFORMED, "an earlier fault")
-    module = import_module(f"opentelemetry.exporter.otlp.proto.{protocol}.trace_exporter")
+    module = import_module("opentelemetry.exporter.otlp.proto.http.trace_exporter")
     for _ in range(2):
         exporter = module.OTLPSpanExporter(
-            url_of(doors, protocol).replace("http", "https"), timeout=0.5
+            url_of(doors, "http").replace("http", "https"), timeout=0.5
         )
         exporter.export([])
         exporter.shutdown()
     wait_until(lambda: len(doors.lines) > 1)
     _, line = doors.lines
-    assert f"tried TLS on the plain {name} port; begin its endpoint with http://" in line
+    assert "tried TLS on the plain HTTP port; begin its endpoint with http://" in line

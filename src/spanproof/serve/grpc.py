@@ -22,7 +22,6 @@ from spanproof.errors import UsageError
 from spanproof.serve.access import Access, Address, Tls, join_host_port
 from spanproof.serve.limits import Limits
 from spanproof.serve.listening import listen
-from spanproof.serve.plain_ports import INNER_HOST, GrpcRelay
 from spanproof.serve.protocol import Receiver, Reply
 from spanproof.serve.replies import PROTOBUF, Reason, RefusalError
 from spanproof.serve.wrong_paths import explain_grpc_method, is_grpc_export
@@ -75,19 +74,16 @@ class GrpcDoor:
         # grpcio takes no sockets, and does not say why it cannot bind. So take the address first.
         listeners = listen(address)
         self.port: int = listeners[0].getsockname()[1]
-        self._relay: GrpcRelay | None = None
-        target = join_host_port(INNER_HOST, 0)
+        targets = [join_host_port(*listener.getsockname()[:2]) for listener in listeners]
+        for listener in listeners:
+            listener.close()
         try:
-            if credentials:
-                for listener in listeners:
-                    with listener:
-                        target = join_host_port(*listener.getsockname()[:2])
+            for target in targets:
+                if credentials:
                     self._server.add_secure_port(target, credentials)
-            else:
-                self._relay = GrpcRelay(listeners, self._server.add_insecure_port(target), receiver)
+                else:
+                    self._server.add_insecure_port(target)
         except RuntimeError:
-            for listener in listeners:
-                listener.close()
             self.stop()
             raise UsageError(
                 f"cannot listen on {target} for gRPC", "choose another address with --grpc"
@@ -97,16 +93,12 @@ class GrpcDoor:
         """Serve in threads; clients may connect from now on."""
         self._server.start()
         self._watchdog.start()
-        if self._relay:
-            self._relay.start()
 
     def stop(self) -> None:
         """Give the calls under way a few seconds to finish, and free the port."""
         if self._watchdog.ident is None:
             self.start()  # grpcio frees only the ports of a server that has started
         self._server.stop(_STOP_SECONDS).wait()
-        if self._relay:
-            self._relay.stop()
         self._service.stopped.set()
         self._watchdog.join()
         self._threads.shutdown(wait=False)

@@ -20,7 +20,6 @@ from uvicorn.server import ServerState
 from spanproof.serve.access import Access, Address
 from spanproof.serve.asgi import OVER_LIMIT, Application
 from spanproof.serve.listening import listen
-from spanproof.serve.plain_ports import refuse_tls
 from spanproof.serve.protocol import Receiver
 from spanproof.serve.replies import Reason
 from spanproof.serve.routing import Site
@@ -30,6 +29,11 @@ _BUFFER_BYTES_MAX: Final = 256 << 10  # of a body, until the application takes t
 _PIPELINED_MAX: Final = 16
 _SPARE_CONNECTIONS: Final = 32  # beyond the limit, these get a 503; any more are closed at once
 _STOP_SECONDS: Final = 5
+_TLS_HANDSHAKE: Final = b"\x16\x03"  # a record's type and major version: RFC 8446, section 5.1
+_TRIED_TLS: Final = (
+    "a client tried TLS on the plain HTTP port; begin its endpoint with http://, "
+    "or run spanproof serve with --tls-cert and --tls-key"
+)
 
 
 class HttpDoor:
@@ -203,7 +207,8 @@ class _Connection(HttpToolsProtocol):
             except httptools.HttpParserUpgrade as upgrade:
                 data = self._decline_upgrade(data[upgrade.args[0] :])
             except httptools.HttpParserError:
-                if self.scheme == "http" and refuse_tls(self._receiver, data, "HTTP"):
+                if self.scheme == "http" and data.startswith(_TLS_HANDSHAKE):
+                    self._receiver.refuse(Reason.MALFORMED, _TRIED_TLS, "TLS")
                     self.send_400_response("this port has no TLS")
                 else:
                     self._reject("the request is not valid HTTP/1.1; is this a gRPC client?")

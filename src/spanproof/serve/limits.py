@@ -15,7 +15,7 @@ class Limits:
 
     - `max_request_bytes`: of one request, as sent and also unpacked.
     - `max_memory_bytes`: of all requests under way. A request that is alone may exceed it.
-    - `max_connections`: of each door. One of plain gRPC takes three file descriptors.
+    - `max_connections`: of the HTTP door, and of each address of the gRPC door.
     - `header_seconds`: for a handshake, and for the headers of a request.
     - `body_seconds`: for the body of a request.
     - `idle_seconds`: between two requests on a connection.

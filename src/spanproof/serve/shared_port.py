@@ -13,10 +13,9 @@ from socketserver import BaseRequestHandler, ThreadingTCPServer
 from typing import Final
 from urllib.parse import urlsplit
 
-from spanproof.serve.plain_ports import copy_stream
-
 HOST: Final = "127.0.0.1"
 _PREFACE: Final = b"PRI "
+_CHUNK_BYTES: Final = 256 << 10
 
 
 class SharedPort(ThreadingTCPServer):
@@ -49,8 +48,17 @@ class _Relay(BaseRequestHandler):
                     end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 inner.sendall(start)
                 answers = threading.Thread(
-                    target=copy_stream, args=[inner, self.request], daemon=True
+                    target=_copy_stream, args=[inner, self.request], daemon=True
                 )
                 answers.start()
-                copy_stream(self.request, inner)
+                _copy_stream(self.request, inner)
                 answers.join()
+
+
+def _copy_stream(source: socket.socket, target: socket.socket) -> None:
+    """Pass on all that arrives, and then its end."""
+    with suppress(OSError):
+        while data := source.recv(_CHUNK_BYTES):
+            target.sendall(data)
+    with suppress(OSError):
+        target.shutdown(socket.SHUT_WR)
