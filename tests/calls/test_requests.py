@@ -145,6 +145,5 @@ def test_services_are_qualified_only_where_their_names_collide():
     names = ["shop/api (staging)", "shop/api (production)", "blog/api", "web"]
     assert [one.evidence["callers"] for one in found] == [[service] for service in names]
     assert len({one.identity for one in found}) == 3  # one fix serves both environments
-    assert len({one.subject for one in found}) == 2
     assert differences(world.table, 4, only="status") == []
     assert recording_of(world).requests.service.take(np.arange(4)).to_list() == names

@@ -11,8 +11,8 @@ from tests.support.field_worlds import CLIENT, MS, SERVER, T0, World, host
 
 import spanproof
 from spanproof.calls.stack_traces import find_application_frame
+from spanproof.findings.faults import identify
 from spanproof.probe.exceptions import describe_error
-from spanproof.report.known import fingerprint
 
 PYTHON = """Traceback (most recent call last):
   File "/srv/env/lib/python3.12/site-packages/flask/app.py", line 902, in dispatch_request
@@ -150,13 +150,13 @@ def failure(*stack_traces, error="no price", kind=SERVER, attributes=None):
 
 
 @pytest.mark.integration
-def test_the_finding_names_the_frame_of_its_example_and_keeps_its_fingerprint():
+def test_the_finding_names_the_frame_of_its_example_and_keeps_its_identity():
     finding, plain = failure(DOTNET, PYTHON), failure()
     assert finding.details == ("Raised at /srv/app.py:13 in price",)
     assert finding.evidence["frame"] == {"file": "/srv/app.py", "line": 13, "function": "price"}
     assert finding.advice.endswith("handle it at app.py:13")
     assert (plain.details, plain.advice) == ((), "")
-    assert fingerprint(finding) == fingerprint(plain)
+    assert identify(finding) == identify(plain)
     assert failure(attributes={"exception.stacktrace": PYTHON}).details == finding.details
 
 

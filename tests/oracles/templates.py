@@ -42,7 +42,6 @@ def _masked(text, style):
     colons = []
     pattern = {
         **dict.fromkeys(("statement", "shape"), f"{_ESCAPE}|{_QUOTED}|{_VALUE}|{_WORD}"),
-        "released_shape": f"{_QUOTED}|{_VALUE}|{_WORD}",
         "url": f"{_VERSION}|{_WORD}",
     }.get(style, _WORD)
     return re.sub(pattern, replace, text, flags=re.DOTALL)

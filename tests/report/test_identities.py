@@ -1,8 +1,6 @@
-"""Identities, released fingerprints and source lines, in baselines and in every report."""
+"""Identities and source lines, in baselines and in every report."""
 
 from __future__ import annotations
-
-import json
 
 import pytest
 from tests.support.faults import describe_report
@@ -19,12 +17,8 @@ def check(world, **options):
     return spanproof.check(world.table, only="pattern", **options)
 
 
-def write_baseline(world, folder, *, as_released=False):
-    content = json.loads(baseline_of(check(world).findings)[0])
-    if as_released:
-        kept = "code", "subject", "fingerprint"
-        content["findings"] = [{key: one[key] for key in kept} for one in content["findings"]]
-    (path := folder / "known.json").write_text(json.dumps(content))
+def write_baseline(world, folder):
+    (path := folder / "known.json").write_text(baseline_of(check(world).findings)[0])
     return path
 
 
@@ -43,25 +37,21 @@ def test_a_storm_in_two_routes_is_one_finding_and_new_if_either_is(tmp_path):
     assert not check(both, baseline=write_baseline(both, tmp_path)).findings
 
 
-def test_fingerprints_have_their_released_names():
-    worlds = storms(("/a", "weather")), loop(AUTHOR, COVER)
-    entries = [json.loads(baseline_of(check(world).findings)[0])["findings"] for world in worlds]
-    assert [[one["subject"] for one in own] for own in entries] == [
-        ["web GET"],
-        [f"web GET /books {AUTHOR}", f"web GET /books {COVER}"],
-    ]
+def test_storms_against_two_hosts_are_two_alerts():
+    results = sarif.content(check(storms(("/a", "weather"), ("/a", "payments"))))["runs"][0]
+    hashes = {one["partialFingerprints"]["primaryLocationLineHash"] for one in results["results"]}
+    assert len(hashes) == 2
 
 
-@pytest.mark.parametrize("as_released", [False, True])
-def test_a_loop_is_new_if_any_of_its_series_is(as_released, tmp_path):
-    known = write_baseline(loop(AUTHOR), tmp_path, as_released=as_released)
+def test_a_loop_is_new_if_any_of_its_series_is(tmp_path):
+    known = write_baseline(loop(AUTHOR), tmp_path)
     assert not check(loop(AUTHOR), baseline=known).findings
     report = check(loop(AUTHOR, COVER), baseline=known)
     assert "not in the baseline" in report.findings[0].details[0]
     assert "covers" in report.findings[0].details[0]
     (result,) = sarif.content(report)["runs"][0]["results"]
     assert "covers" in result["message"]["text"]
-    known = write_baseline(loop(AUTHOR, COVER), tmp_path, as_released=as_released)
+    known = write_baseline(loop(AUTHOR, COVER), tmp_path)
     assert not check(loop(COVER), baseline=known).findings
 
 

@@ -165,8 +165,6 @@ def test_sarif() -> None:
     assert [span["name"] for span in location["logicalLocations"]] == ["GetCart", "cart.GetCart"]
     cycle_file = cycle["locations"][0]["physicalLocation"]["artifactLocation"]
     assert cycle_file["uri"] == "late.json"
-    fingerprints = {r["partialFingerprints"]["spanproof/v1"] for r in run["results"]}
-    assert len(fingerprints) == len(run["results"])
     told = [n["message"]["text"] for n in run["invocations"][0]["toolExecutionNotifications"]]
     assert told == [
         "structure: unknown: 3 spans were dropped by the SDK",
@@ -221,17 +219,14 @@ def test_sarif_uri(path: str, uri: str) -> None:
     assert sarif.uri(path) == uri
 
 
-def test_the_fingerprint_is_of_the_spans_and_not_of_the_words() -> None:
-    def fingerprint(**changes: object) -> str:
-        told = dataclasses.replace(samples.FINDINGS[0], **changes)
-        report = dataclasses.replace(samples.report(), findings=(told,))
-        (run,) = sarif.content(report)["runs"]
-        return run["results"][0]["partialFingerprints"]["spanproof/v1"]
-
-    same = fingerprint()
-    assert fingerprint(message="other words", evidence={}) == same
-    assert fingerprint(spans=(samples.GET,)) != same
-    assert fingerprint(code="causality.cycle") != same
+def test_an_alert_is_known_by_the_identity_of_its_finding() -> None:
+    report = dataclasses.replace(samples.report(), findings=samples.FINDINGS[:1])
+    [finding] = json_report.content(report)["findings"]
+    [result] = sarif.content(report)["runs"][0]["results"]
+    assert result["partialFingerprints"] == {
+        "spanproof/identity/v1": finding["identity"],
+        "primaryLocationLineHash": f"{finding['identity']}:1",
+    }
 
 
 def test_junit() -> None:

@@ -23,7 +23,6 @@ QUOTED = re.compile(r"""(?:["']|attr:)(\w+(?:\.\w+)+)(?=["'+])""")
 WRITES = "it writes this name, which users' queries and the releases know"
 # By reader and deprecated name: why it need not read the replacement.
 EXCEPTIONS = {
-    ("calls/released.py", "peer.service"): "stored fingerprints must not change",
     ("recording/names.py", "messaging.system"): "it lists what our own channels write",
     ("formats/zipkin/reader.py", "peer.service"): WRITES,
     ("probe/node/hooks/queues.cjs", "messaging.system"): WRITES,

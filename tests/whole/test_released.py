@@ -130,7 +130,7 @@ def test_a_stored_baseline_knows_the_findings_in_logs(code, tmp_path):
         ),
     ],
 )  # fmt: skip
-def test_rarer_messages_keep_their_released_words_in_fingerprints(code, current, was):
+def test_rarer_messages_keep_their_released_words_in_identities(code, current, was):
     assert restore_wording(code, current) == was
 
 

@@ -113,16 +113,16 @@ class CallAttributes(QueryAttributes, SourceAttributes):
         """The host that a client called, else the name of that service."""
         return self.texts(names.PEER)
 
-    def read_stable_peers(self, rows: Integers, keys: tuple[str, ...] = names.PEER) -> Texts:
-        """For these rows: the peer as it stands in keys and fingerprints.
+    def read_stable_peers(self, rows: Integers) -> Texts:
+        """For these rows: the peer as it stands in keys.
 
         The host that our probe records for a database is left out. It differs between a laptop and
-        CI, and released baselines know these queries without it.
+        CI, which share a baseline.
         """
-        peer, is_probed = self.texts(keys).take(rows), self.has(names.CONNECTION)[rows]
+        peer, is_probed = self.peer.take(rows), self.has(names.CONNECTION)[rows]
         if not is_probed.any():
             return peer
-        return peer.only(~is_probed).otherwise(self.texts(keys[1:]).take(rows))
+        return peer.only(~is_probed).otherwise(self.texts(names.PEER[1:]).take(rows))
 
     @property
     def peer_service(self) -> Texts:

@@ -68,14 +68,10 @@ def merge_logged(known: Logged, more: Logged) -> Logged:
     return known
 
 
-def read_callees(spans: CallAttributes, rows: Integers, *, as_released: bool = False) -> Texts:
+def read_callees(spans: CallAttributes, rows: Integers) -> Texts:
     """For these rows: the service or host that a call went to; a bare address with its port."""
-    services = names.PEER_SERVICE[-1:] if as_released else names.PEER_SERVICE
-    places = [spans.texts((key,)) for key in (*services, *names.PEER[:2], *names.URL)]
-    places += (
-        spans.texts(names.RPC_SERVICE) if as_released else spans.rpc_service,
-        spans.texts(names.DB_SYSTEM),
-    )
+    places = [spans.texts((key,)) for key in (*names.PEER_SERVICE, *names.PEER[:2], *names.URL)]
+    places += spans.rpc_service, spans.texts(names.DB_SYSTEM)
     kind = spans.table.numbers("spans", "kind")[rows]
     calls: Mask = (kind == SpanKind.CLIENT) | (kind == SpanKind.PRODUCER)
     # A URL counts only where the host is not named, so most of them are never read.
@@ -88,8 +84,8 @@ def read_callees(spans: CallAttributes, rows: Integers, *, as_released: bool = F
     )
 
 
-def read_errors(table: Table, logged: Mapping[str, Texts], *, as_released: bool = False) -> Errors:
-    """Read the errors of all spans. With `as_released`, read only the spellings of fingerprints."""
+def read_errors(table: Table, logged: Mapping[str, Texts]) -> Errors:
+    """Read the errors of all spans."""
     spans, events = CallAttributes(table), AttributeColumns(table, "event")
     rows, owner = np.arange(len(table)), table.numbers("events", "parent_id")
 
@@ -98,16 +94,12 @@ def read_errors(table: Table, logged: Mapping[str, Texts], *, as_released: bool 
         codes[owner[texts.present]] = texts.codes[texts.present]  # the last one stays
         return [Texts(codes, texts.dictionary), *([logged[key]] if key in logged else [])]
 
-    rpc = (
-        spans.identifiers(names.RPC_STATUS[-1:], rows)
-        if as_released
-        else spans.read_rpc_statuses(rows)
-    )
+    rpc = spans.read_rpc_statuses(rows)
     status = combine_texts(_describe_status, spans.identifiers(names.HTTP_STATUS, rows), rpc)
     texts = [Texts(*table.codes("spans", "status_message"))]
     texts += (one for key in ERROR_TEXT for one in (spans.texts((key,)), *read_exceptions(key)))
     return Errors(
-        read_callees(spans, rows, as_released=as_released),
+        read_callees(spans, rows),
         combine_texts(_choose_first, *texts, status, spans.identifiers((ERROR_TYPE,), rows)),
         combine_texts(_choose_first, *read_exceptions(ERROR_STACK), spans.texts((ERROR_STACK,))),
     )

@@ -10,7 +10,6 @@ from typing import Any, Final
 import numpy as np
 
 from spanproof.arrays import Mask
-from spanproof.calls import released
 from spanproof.calls.keys import Keys, find_keys
 from spanproof.calls.requests import Requests
 from spanproof.calls.routes import find_routes, name_requests
@@ -129,11 +128,6 @@ class Operation:
             if is_named or attributes.has(keys)[row]:
                 return name
         return ""
-
-    @property
-    def released(self) -> released.SpanName:
-        """Its service and name as they stand in fingerprints."""
-        return released.name_span(self._requests, self.row)
 
     def _climb(self) -> Iterator[int]:
         """Yield its row, and then those above it in its request, if any span there names code."""

@@ -85,12 +85,6 @@ def is_cancellation(message: str) -> bool:
     )
 
 
-def released_reason_of(message: str) -> str:
-    """Return the reason as fingerprints have it: the signs may stand within other words."""
-    text = message[:_READ_MAX].lower()
-    return next((why for why, signs in _REASONS.items() if any(s in text for s in signs)), "")
-
-
 def without_particulars(message: str) -> str:
     """Mask the ids, times and paths in which messages of one cause differ. Status codes stay."""
     words = message[:_READ_MAX].split()

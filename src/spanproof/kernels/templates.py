@@ -11,7 +11,7 @@ Oracle: tests/oracles/templates.py, in regular expressions.
 from spanproof.kernels._jit import i4, i8, inline, kernel, out, ro, u1
 from spanproof.kernels._steps import byte
 
-RELEASED_SHAPE, NAME, STATEMENT, SHAPE, URL, PATH, URL_SHAPE = -1, 0, 1, 2, 3, 4, 5
+NAME, STATEMENT, SHAPE, URL, PATH, URL_SHAPE = 0, 1, 2, 3, 4, 5
 MASK = 0x1A
 _QUOTE, _BACKSLASH, _SLASH, _COLON, _QUERY, _FRAGMENT = 39, 92, 47, 58, 63, 35
 _AT, _AND, _EQUALS, _HYPHEN, _DOUBLE_QUOTE, _SPACE, _DOT = 64, 38, 61, 45, 34, 32, 46
@@ -120,8 +120,8 @@ def mask(data, at, end, style, written, n):
     sign, has_command = 0, False  # the last byte that is no space; whether JSON had its first value
     first = at
     while at < end:
-        c, quotes = byte(data, at), style in (STATEMENT, SHAPE, RELEASED_SHAPE)
-        if c == _QUOTE and quotes and style != RELEASED_SHAPE and is_escape(data, at, end, sign):
+        c, quotes = byte(data, at), style in (STATEMENT, SHAPE)
+        if c == _QUOTE and quotes and is_escape(data, at, end, sign):
             stop, masked = at + 3, True
         elif c == _QUOTE and quotes:
             stop, masked = after_quote(data, at, end), True
@@ -152,7 +152,7 @@ def mask(data, at, end, style, written, n):
             n += 1
         else:
             for k in range(at, stop):
-                if style not in (SHAPE, RELEASED_SHAPE, URL_SHAPE) or not is_digit(byte(data, k)):
+                if style not in (SHAPE, URL_SHAPE) or not is_digit(byte(data, k)):
                     written[n] = byte(data, k)
                     n += 1
         sign = sign if c == _SPACE else byte(data, stop - 1)
@@ -206,7 +206,6 @@ def templates(data, offsets, chosen, style, written, ends):
              other words lose their digits. URL: host, path and the query's keys; in the last two,
              words as in STATEMENT, but for versions such as /2.0/. URL_SHAPE: there, versions are
              masked too, and other words lose their digits. PATH: a URL's path as it is.
-             RELEASED_SHAPE: as SHAPE, but a backslash escapes a quote after ESCAPE too
     written  uint8[t]    written  as long as the chosen texts together
     ends     int32[m]    written  where each template ends
     Returns the bytes written. O(bytes).

@@ -8,7 +8,6 @@ trace file.
 
 from __future__ import annotations
 
-import hashlib
 import re
 import zlib
 from dataclasses import replace
@@ -23,7 +22,6 @@ from spanproof.findings.faults import NamedFinding, identify
 from spanproof.findings.fixes import Fix
 from spanproof.findings.printable import printable
 from spanproof.findings.spans import SpanLine
-from spanproof.report.fingerprints import fingerprint
 from spanproof.report.groups import groups
 from spanproof.report.model import Report
 from spanproof.report.pages import page
@@ -102,13 +100,13 @@ def content(
 
 
 def _list_results(report: Report) -> list[NamedFinding]:
-    """Series with one fingerprint are one alert for GitHub, so the first stands for them."""
+    """Series with one identity are one alert for GitHub, so the first stands for them."""
     results: list[NamedFinding] = []
     for finding in report.findings:
         series: dict[str, NamedFinding] = {}
         for one in finding.series:  # only the first gets the edit, which must be applied once
             fix = finding.fix._replace(insertions=()) if finding.fix and series else finding.fix
-            series.setdefault(fingerprint(one), replace(one, fix=fix))
+            series.setdefault(identify(one), replace(one, fix=fix))
         results += series.values() or [finding]
     return results
 
@@ -160,10 +158,10 @@ def _result(told: NamedFinding, report: Report, rule: int, root: Path | None) ->
             }
         ],
         **({"fixes": [_fix(told.fix, root)]} if told.fix and told.fix.insertions else {}),
+        # GitHub matches alerts only by the second ("SARIF support for code scanning").
         "partialFingerprints": {
-            "spanproof/v1": _fingerprint(told),
             "spanproof/identity/v1": identify(told),
-            "primaryLocationLineHash": f"{fingerprint(told)}:1",
+            "primaryLocationLineHash": f"{identify(told)}:1",
         },
         "properties": {
             "harm": told.harm.label,
@@ -222,13 +220,6 @@ def _span(told: NamedFinding, span: SpanLine) -> dict[str, Any]:
         ),
         "kind": "span",
     }
-
-
-def _fingerprint(told: NamedFinding) -> str:
-    """The same finding of the same spans, whatever the file is called and the wording."""
-    parts = [told.code, told.trace_id, *(span.span_id for span in told.spans)]
-    joined = "\0".join(parts).encode("utf-8", "surrogatepass")
-    return hashlib.sha256(joined).hexdigest()[:32]
 
 
 def _notifications(report: Report, n_left_out: int) -> list[dict[str, Any]]:

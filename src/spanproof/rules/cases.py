@@ -32,7 +32,6 @@ class Description(NamedTuple):
 
     facts: Facts
     key: tuple[str, ...] = ()
-    subject: tuple[str, ...] = ()
     operations: frozenset[tuple[str, ...]] = frozenset()
 
 
@@ -134,8 +133,8 @@ def describe_cases(found: Tally, own: Describe, *others: tuple[int, Describe]) -
         own_answers, languages = zip(
             *(answers[nth, k] for k in range(len(describers))), strict=True
         )
-        facts, keys, subjects, operations = zip(*own_answers, strict=True)
-        worst = Example(sum(keys, ()), one.worst.rows, reduce(or_, facts), sum(subjects, ()))
+        facts, keys, operations = zip(*own_answers, strict=True)
+        worst = Example(sum(keys, ()), one.worst.rows, reduce(or_, facts))
         worst = worst._replace(operations=reduce(or_, operations))
         named.append({worst.name: one._replace(worst=worst, language=languages[0])})
     return add_tallies(named)

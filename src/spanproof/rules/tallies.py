@@ -45,17 +45,15 @@ _HALF: Final = 2**22
 class Example(NamedTuple):
     """One case: the names of its group, its spans, and plain facts for sentences and evidence.
 
-    `key` and `route` make the identity of its finding. `subject` makes the fingerprint, in a rule
-    that was released with other names (calls/released.py). `source` is the line to fix. A rule
-    gives its spans as rows. In a tally they are positions. `culprit`, `roles` and `operations` are
-    those of `Finding`. `part` tells groups apart that have one identity, but different fixes.
+    `key` and `route` make the identity of its finding. `source` is the line to fix. A rule gives
+    its spans as rows. In a tally they are positions. `culprit`, `roles` and `operations` are those
+    of `Finding`. `part` tells groups apart that have one identity, but different fixes.
     `n_by_line` counts its calls at each of its lines.
     """
 
     key: tuple[str, ...]
     rows: Sequence[int] | Int32
     facts: dict[str, Any]
-    subject: tuple[str, ...] = ()
     route: str = ""
     source: SourceLine | None = None
     culprit: int = 0
@@ -163,14 +161,15 @@ class Total(NamedTuple):
         elif excuse_in_tests and self.n_in_tests >= self.n_cases:
             impact = impact._replace(harm=Harm.MINOR)
             more["details"] = *more.get("details", ()), excuse_in_tests
+        names = re.sub(_IPV6, "#", join_names((*worst.key, worst.route)))
         return Finding.of(
             codes,
             code,
             message,
             tuple(dict.fromkeys(worst.rows)),
             worst.facts | evidence | cost,
-            subject=join_names(worst.subject or worst.key),
-            identity=re.sub(_IPV6, "#", join_names((*worst.key, worst.route))),
+            subject=names,
+            identity=names,
             source=self.source,
             cases=self.cases,
             impact=impact,
@@ -267,9 +266,8 @@ def describe_outgoing(call: Operation, rows: Iterable[int], facts: dict[str, Any
 def describe_call(caller: Operation, server: Operation, facts: dict[str, Any]) -> Example:
     """A case that is known by the calling service and the operation that it called."""
     key = caller.service, server.service, server.key
-    subject = caller.released.service, *server.released
     rows, operations = [caller.row, server.row], frozenset({("answer", *key)})
-    return Example(key, rows, facts, subject, server.request, operations=operations)
+    return Example(key, rows, facts, server.request, operations=operations)
 
 
 def tally(

@@ -25,7 +25,6 @@ _NO_CODE: Final = np.int32(-1).tobytes()
 class Style(IntEnum):
     """What a template keeps; kernels/templates.py defines each."""
 
-    RELEASED_SHAPE = -1  # as fingerprints have it
     NAME = 0
     STATEMENT = 1  # to show
     SHAPE = 2  # of a statement, to compare

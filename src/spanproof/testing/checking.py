@@ -12,7 +12,6 @@ from opentelemetry.trace import SpanContext
 
 from spanproof.errors import SpanproofError
 from spanproof.findings import Verdict
-from spanproof.report.fingerprints import subject
 from spanproof.report.model import Report
 from spanproof.testing.blind_spots import explain_absence, is_tracing_off, list_losses
 from spanproof.testing.capture import Capture, Capturing
@@ -191,7 +190,7 @@ def make_outcome(pending: Pending, report: Report) -> Outcome:
             for finding in report.findings
         ),
         findings=[
-            [one.severity.label, one.code, one.key, subject(one)]
+            [one.severity.label, one.code, one.key]
             for finding in report.findings
             for one in finding.series or (finding,)
             if finding.needs_baseline_entry

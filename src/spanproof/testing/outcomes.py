@@ -17,7 +17,7 @@ class Explanation(TypedDict):
 
 
 class Outcome(TypedDict):
-    """`findings` has the severity, code, identity and subject of each unexplained series."""
+    """`findings` has the severity, code and identity of each unexplained series."""
 
     verdict: str  # "passed", "failed", "unknown" or "not checked"
     reason: str  # why it was not checked

@@ -110,14 +110,13 @@ class Summary:
             NamedFinding(
                 code=code,
                 severity=Severity[severity.upper()],
-                subject=subject,
                 key=identity,
                 message="",
                 trace_id="",
                 spans=(),
                 evidence={},
             )
-            for severity, code, identity, subject in self._group_findings()
+            for severity, code, identity in self._group_findings()
         )
         with written(self._target) as file:
             file.write(text.encode())
@@ -139,7 +138,7 @@ class Summary:
                 bugs.setdefault(one["bug"], {})[test] = one["summary"]
         for own in bugs.values():
             yield f"{next(iter(own.values()))}; in {name_tests([*own])}"
-        for (severity, code, identity, _subject), tests in self._group_findings().items():
+        for (severity, code, identity), tests in self._group_findings().items():
             if others := [test for test in tests if not self._outcomes[test].get("explanations")]:
                 names = printable(" ".join(identity.split()))
                 yield f"{severity} {code}: {names}; in {name_tests(others)}"

@@ -9,9 +9,8 @@ from tests.support.notation import Sketch, table_of
 from tests.support.properties import examples
 
 import spanproof
+from spanproof.findings.faults import identify
 from spanproof.findings.verdicts import total
-from spanproof.report.known import fingerprint
-from spanproof.table.identity import identify
 from spanproof.topics.causality.structure.orphans import count_parents, find_usual_parent
 
 pytestmark = pytest.mark.integration
@@ -56,9 +55,9 @@ def test_of_several_children_the_named_one_counts():
     assert "usual_parent" not in orphan_finding(whole("a"), whole("b"), "o/x@db 1-2 <gone").evidence
 
 
-def test_the_fingerprint_is_that_of_the_release():
+def test_the_identity_is_that_of_the_release():
     named = orphan_finding(whole("a"), whole("b"))
-    assert fingerprint(named) == fingerprint(orphan_finding()) == "9f190ec40b460d5b"
+    assert identify(named) == identify(orphan_finding()) == "9f190ec40b460d5b"
 
 
 @st.composite

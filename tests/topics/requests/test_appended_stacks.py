@@ -5,7 +5,7 @@ import json
 import pytest
 
 import spanproof
-from spanproof.calls.reasons import without_particulars
+from spanproof.calls.reasons import without_files, without_particulars
 from spanproof.calls.stack_traces import without_stack_trace
 
 ERROR = "CartError: no stock"
@@ -29,12 +29,12 @@ STACKS = [
 
 @pytest.mark.integration
 @pytest.mark.parametrize("message", [PYTHON, *(ERROR + stack for stack in STACKS)])
-def test_the_sentence_ends_with_the_error_and_the_fingerprint_stays(message):
+def test_the_sentence_ends_with_the_error_and_the_identity_stays(message):
     span = {"traceId": "ab" * 16, "id": "cd" * 8, "name": "buy", "kind": 1, "attributes": {}}
     span |= {"timestamp": 10**15, "duration": 5, "status": {"code": 2, "message": message}}
     (finding,) = spanproof.check(json.dumps(span).encode(), only="status.origin").findings
     assert finding.message.endswith(f"UTC: {ERROR}")
-    assert finding.subject.endswith(without_particulars(message))
+    assert finding.identity.endswith(without_files(without_particulars(message)))
 
 
 @pytest.mark.parametrize(

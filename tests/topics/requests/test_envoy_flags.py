@@ -6,7 +6,7 @@ from tests.support.parts import differences
 from tests.support.rule_scenes import Scene
 
 import spanproof
-from spanproof.report.known import fingerprint
+from spanproof.findings.faults import identify
 from spanproof.vocabulary.envoy import FAMILY_OF
 
 PROXY, FAR_PROXY = host("web-proxy"), host("api-proxy")
@@ -93,9 +93,9 @@ def test_a_client_that_left_may_be_a_proxy_that_timed_out():
     assert "timeout" in finding.advice
 
 
-def test_a_flag_leaves_the_fingerprint_alone():
+def test_a_flag_leaves_the_identity_alone():
     reports = (spanproof.check(fail(flags).table, only="status") for flags in ("UH", "-"))
-    assert len({(fingerprint(one.findings[0]), one.findings[0].identity) for one in reports}) == 1
+    assert len({identify(one.findings[0]) for one in reports}) == 1
 
 
 @pytest.mark.extended

@@ -9,7 +9,7 @@ from tests.support.request_worlds import Script, asks
 
 import spanproof
 from spanproof import Harm
-from spanproof.calls.reasons import reason_of, released_reason_of
+from spanproof.calls.reasons import reason_of
 from spanproof.report.known import baseline_of
 
 WEB, API = host("web"), host("api")
@@ -181,10 +181,6 @@ def test_routes_and_file_names_do_not_multiply_a_cause(messages, lines, n_findin
 )
 def test_reasons_are_whole_words(message, reason):
     assert reason_of(message) == reason
-
-
-def test_a_fingerprint_keeps_the_reason_that_its_release_read():
-    assert released_reason_of("FileNotFoundError") == "name not resolved"
 
 
 def add_gap(world, on, at, route="/report", name=None):

@@ -7,9 +7,9 @@ from tests.support.rule_scenes import API, Scene
 
 import spanproof
 from spanproof import Harm
+from spanproof.findings.faults import identify
 from spanproof.formats.otlp import wire
 from spanproof.formats.otlp.protobuf_reader import decode_logs
-from spanproof.report.known import fingerprint
 from spanproof.table.mixed import Mixed
 
 CODE = "status.origin"
@@ -320,7 +320,7 @@ def test_the_call_whose_error_a_consumer_logs_is_the_origin():
     (handled,) = check(scene.table)
     (finding,) = check(add_logs(scene, *((span, ERROR, "", UNREADABLE) for span in spans)))
     assert (handled.harm, finding.harm) == (Harm.HYGIENE, Harm.FAILURE)
-    assert fingerprint(finding) == fingerprint(handled)
+    assert identify(finding) == identify(handled)
 
 
 @pytest.mark.parametrize(("level", "harm"), [("ERROR", Harm.FAILURE), ("WARN", Harm.MINOR)])

@@ -97,7 +97,6 @@ def respell(attributes):
 
 
 def summarise(world, *, with_spans=True):
-    """All findings, without fingerprints: as released, those depend on spellings and wrappers."""
     recording = recording_of(world)
     found = (f for check in CHECKED.split(",") for f in CHECKS[check].judge(recording).findings)
     return [

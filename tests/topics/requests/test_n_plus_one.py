@@ -9,7 +9,7 @@ from tests.support.request_worlds import Script, asks
 from tests.support.shared import shared
 
 import spanproof
-from spanproof.report.known import fingerprint, identify
+from spanproof.findings.faults import identify
 
 WEB, DB = host("web"), host("db")
 
@@ -318,7 +318,7 @@ def test_a_loop_over_few_urls_is_an_n_plus_one(pauses):
     (varied,) = lookups(range(20))
     assert "distinct" not in varied.message
     assert "cache" not in varied.advice
-    assert fingerprint(finding) == fingerprint(varied)
+    assert identify(finding) == identify(varied)
 
 
 @pytest.mark.integration
@@ -364,11 +364,6 @@ def test_an_identity_does_not_depend_on_other_services_environments_or_addresses
         for address in ("127.0.0.1", "::1", "fd00:10:244::a3")
     )
     assert others == [first, first]
-
-
-def test_a_fingerprint_has_the_rpc_method_as_it_was_recorded():
-    world = request(Script(), "/", [{"rpc.method": "/shop.Catalog/Get"}])
-    assert world.findings("pattern")[0].subject == "web GET / /shop.Catalog/Get"
 
 
 @pytest.mark.integration
@@ -426,7 +421,7 @@ def test_a_baseline_knows_a_pattern_at_another_port_and_size():
         for nth in range(n):
             world.add(WEB, "GET", CLIENT, nth * 20, 20, entry, asks(f"127.0.0.1:{port}/p/{nth}"))
         (finding,) = world.findings("pattern")
-        return fingerprint(finding), identify(finding)
+        return identify(finding)
 
     assert known_as(40001, 6) == known_as(51234, 9)
 

@@ -13,9 +13,9 @@ from tests.support.shared import shared
 
 import spanproof
 from spanproof.calls.reasons import alike, callee_in
+from spanproof.findings.faults import identify
 from spanproof.formats.otlp import wire
 from spanproof.formats.otlp.protobuf_reader import decode_logs
-from spanproof.report.known import fingerprint
 from spanproof.table.mixed import Mixed
 from spanproof.topics.requests.origin.search import find_above, find_failures
 
@@ -89,7 +89,7 @@ def test_a_new_address_is_the_same_fault():
     worlds = World(), World()
     for world, address in zip(worlds, ("10.0.0.7", "10.0.3.9"), strict=True):
         failing(world, WEB, f"dial {address}: connection refused", server_address=address)
-    assert len({fingerprint(found(world)[0]) for world in worlds}) == 1
+    assert len({identify(found(world)[0]) for world in worlds}) == 1
 
 
 def test_a_callee_that_is_not_reached_is_one_cause_whoever_calls():

@@ -96,9 +96,9 @@ def test_two_calls_of_an_origin_are_a_loop_only_in_a_test(about, limits, sizes):
     assert [total.n_spans for total in list_totals(world, **limits)] == sizes
 
 
-def test_the_origins_of_one_series_have_its_fingerprint():
+def test_the_origins_of_one_series_have_its_key():
     books, drafts = list_totals(serve([load("books")] * 12 + [load("drafts")] * 5))
-    assert books.worst.subject == drafts.worst.subject
+    assert books.worst.key == drafts.worst.key
 
 
 @pytest.mark.parametrize(

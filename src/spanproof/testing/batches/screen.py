@@ -14,7 +14,6 @@ and must be checked alone. So a batch never fails a test.
 
 from __future__ import annotations
 
-import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -30,7 +29,6 @@ from spanproof.formats.consoles.objects import request_of_groups
 from spanproof.recording import Recording
 from spanproof.recording.contents import Document
 from spanproof.report.assembly import assemble
-from spanproof.report.fingerprints import subject
 from spanproof.report.judging import Judged, apply_plan, judge
 from spanproof.report.model import Report
 from spanproof.report.project.files import read_source
@@ -125,9 +123,7 @@ class _Batch:
         findings: dict[int, list[tuple[str, Finding]]] = defaultdict(list)
         for each in self._judged.judgements:
             for finding in each.findings:
-                findings[self._find_owners(finding).pop()].append(
-                    (each.check, _restore_subject(finding))
-                )
+                findings[self._find_owners(finding).pop()].append((each.check, finding))
         plan = self._policy.plan
         has_comments = cache(partial(_has_comments, plan.project))
         silent = assemble(plan, self._keep([]))[0]
@@ -184,12 +180,6 @@ def _has_comments(project: Path | None, path: str) -> bool:
     return file is not None and any("spanproof:" in line for line in file.lines)
 
 
-def _restore_subject(finding: Finding) -> Finding:
-    """Unlike the identity, the subject of some rules has the service with its environment."""
-    plain = re.sub(rf" \({_PREFIX}[g-p]+\)", "", finding.subject)
-    return replace(finding, subject=plain, series=tuple(map(_restore_subject, finding.series)))
-
-
 def _names_environment(report: Report) -> bool:
     every = (one for finding in report.findings for one in finding.series or (finding,))
-    return any(_PREFIX in one.key + subject(one) for one in every)
+    return any(_PREFIX in one.key for one in every)

@@ -145,7 +145,7 @@ def _find_inside(part: Recording) -> tuple[Suspects, Int64, Mask, Int32]:
             "span_ns": int(requests.duration[span.row]),
         }
         rows = [row for row in (span.row, last, first, int(sampled[case])) if row >= 0]
-        example = Example((span.service, span.key), rows, facts, span.released, span.request)
+        example = Example((span.service, span.key), rows, facts, span.request)
         if sampled[case] >= 0:
             facts["function"] = requests.attributes.name.at(sampled[case])
             example = example._replace(source=Operation(requests, sampled[case]).source)

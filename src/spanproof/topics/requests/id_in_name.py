@@ -148,13 +148,13 @@ def _tally_names(limits: Thresholds, rows: Columns) -> Tally:
 
 
 def _name_span(requests: Requests, span: Operation, _facts: Facts) -> Description:
-    template = span.released.name  # a wrapper's own
+    template = requests.masked_name.at(span.row).replace(MASK, "{id}")  # a wrapper's own
     facts = {
         "service": span.service,
         "template": template,
         "example": requests.attributes.name.at(span.row),
     }
-    return Description(facts, (span.service, template), span.released)
+    return Description(facts, (span.service, template))
 
 
 def _describe(total: Total) -> Finding:

@@ -138,7 +138,7 @@ def _tally_groups(requests: Requests, groups: Groups, heads: Int32, sizes: Int32
         elif tracer := requests.attributes.spellings.tracer_at(head.row):
             facts["library"] = str(tracer)
         rows = [head.row, *groups.members(case)[:ROWS_MAX]]
-        return Example((head.service,), rows, facts, head.released[:1])
+        return Example((head.service,), rows, facts)
 
     keys = (requests.service.codes[heads],)
     return tally(

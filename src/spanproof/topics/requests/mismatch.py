@@ -50,7 +50,7 @@ def tally_mismatches(part: Recording) -> Tally:
         )
         roles = f"received {status[caller.row]}", f"sent {status[server.row]}"
         call = call._replace(culprit=1, roles=roles)
-        return call._replace(key=(*call.key, both), subject=(*call.subject, both))
+        return call._replace(key=(*call.key, both))
 
     keys = requests.service.codes[callers], number_operations(requests, servers)
     statuses = status[servers], status[callers]

@@ -108,9 +108,8 @@ def tally_storms(part: Recording) -> Tally:
             facts["pause_ns"] = int(pause[run])
         if n_expired := count_expired(requests, attempts if nested[run] else runs.members(run)):
             facts["expired_attempts"] = n_expired
-        subject = Operation(requests, outer[0]).released
         operations = frozenset({call.in_route, Operation(requests, innermost[storm]).in_route})
-        return Example(key, rows, facts, subject, call.request, call.source, operations=operations)
+        return Example(key, rows, facts, call.request, call.source, operations=operations)
 
     return tally(
         requests,

@@ -373,7 +373,7 @@ def _join_cache_commands(totals: Iterable[Total]) -> list[list[Total]]:
 
 
 def _describe_commands(totals: list[Total]) -> Finding:
-    """The lead is chosen by its name, so that another run has the same fingerprint."""
+    """The lead is chosen by its name, so that another run has the same identity."""
     lead, *others = totals = sorted(totals, key=lambda total: total.worst.name)
     whole = unite_totals(totals)._replace(worst=lead.worst, rank=lead.rank)
     n_more = len({total.worst.key for total in totals}) - 1

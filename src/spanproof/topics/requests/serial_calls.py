@@ -91,15 +91,7 @@ def tally_serial(part: Recording) -> Tally:
         }
         rows = [span.row, *runs.members(run)[:ROWS_MAX]]
         roles = ["", *(f"read {nth}" for nth in range(1, len(rows)))]
-        return Example(
-            (span.service, span.key),
-            rows,
-            facts,
-            span.released,
-            span.request,
-            culprit=1,
-            roles=roles,
-        )
+        return Example((span.service, span.key), rows, facts, span.request, culprit=1, roles=roles)
 
     cost = saving * are_on_critical_path(requests, runs.last)
     return tally(

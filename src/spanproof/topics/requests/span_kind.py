@@ -55,13 +55,12 @@ def tally_kinds(part: Recording) -> Tally:
             "callee": callee.title,
             "missing_kinds": [kind for kind, missing in wrong.items() if missing],
         }
-        subject = caller.released.service, callee.released.service
         rows_shown = [caller.row, callee.row]
         roles = [
             SpanKind(requests.kind[row]).name if 0 <= requests.kind[row] <= max(SpanKind) else ""
             for row in rows_shown
         ]
-        example = Example((caller.service, callee.service), rows_shown, facts, subject)
+        example = Example((caller.service, callee.service), rows_shown, facts)
         return example._replace(culprit=int(wrong["SERVER"]), roles=roles)
 
     faulty = np.where(internal[rows], rows, parent)

@@ -59,8 +59,7 @@ def tally_unnamed(part: Recording) -> Tally:
             facts["nameless"] = True
         if not (has_other_names or has_resource[span.row]):
             facts["without_resources"] = True
-        subject = span.released.service.strip() or "(no service)"
-        return Example((span.service.strip() or subject,), [span.row], facts, (subject,))
+        return Example((span.service.strip() or "(no service)",), [span.row], facts)
 
     keys, revisions = (requests.service.codes[rows],), np.where(has_default[rows], 1, 2)
     return tally(requests, rows, keys, describe, sizes=(has_resource[rows],), revisions=revisions)

@@ -139,7 +139,6 @@ def _describe(total: Total) -> Finding:
     roles |= {lock.position: act for act, lock in steps if lock is not victim.waits}
     worst = total.worst._replace(
         key=(victim.service,),
-        subject=(victim.service, victim.request),
         rows=tuple(roles),
         roles=tuple(roles.values()),
         operations=frozenset({name_deadlocks(victim.service), *(one.in_route for one in parties)}),

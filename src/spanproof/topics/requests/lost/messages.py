@@ -142,7 +142,7 @@ def _describe_consumer(requests: Requests, consumer: Operation, _facts: Facts) -
         "new_trace_id": consumer.trace_id,
         "how": "message",
     }
-    return Description(facts, (consumer.service, queue), (consumer.released.service, queue))
+    return Description(facts, (consumer.service, queue))
 
 
 def _describe_producer(_requests: Requests, producer: Operation, _facts: Facts) -> Description:

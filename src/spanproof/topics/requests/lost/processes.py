@@ -311,7 +311,7 @@ def _describe_root(requests: Requests, root: Operation, _facts: Facts) -> Descri
     if attributes.is_database[call[0]] or attributes.spellings.are(*_CONTROL)[call[0]]:
         facts["query"] = _classify_query(requests, call, is_bare=call[0] == root.row)
     facts["is_task"] = bool(call[0] != root.row)
-    return Description(facts, (root.service, root.name), root.released)
+    return Description(facts, (root.service, root.name))
 
 
 def _classify_query(requests: Requests, call: Int32, *, is_bare: bool) -> str:

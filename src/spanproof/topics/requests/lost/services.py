@@ -338,10 +338,10 @@ def _add_cases(*tables: Columns) -> Columns:
 def _describe_caller(requests: Requests, caller: Operation, _facts: Facts) -> Description:
     is_proxy = bool(requests.of_kind(SpanKind.SERVER)[caller.row])
     facts = {"service": caller.service, "operation": caller.label, "proxy": is_proxy, "how": "call"}
-    return Description(facts, (caller.service,), caller.released[:1])
+    return Description(facts, (caller.service,))
 
 
 def _describe_callee(requests: Requests, root: Operation, _facts: Facts) -> Description:
     facts = {"callee": root.title, "new_trace_id": root.trace_id}
     facts |= name_callee_library(requests, root.row)
-    return Description(facts, (root.service,), root.released[:1])
+    return Description(facts, (root.service,))

@@ -30,7 +30,6 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Float64, Int32, Mask
-from spanproof.calls import released
 from spanproof.calls.costs import are_on_critical_path
 from spanproof.calls.keys import Basis, Keys
 from spanproof.calls.operation import Operation
@@ -88,7 +87,6 @@ class _Shares(NamedTuple):
 
     calls: Groups
     series: Int32  # of which it is a share
-    first_of_series: Int32  # the row of the first call of its whole series
     request: Int32  # the row of the span that received its request
     route: Texts
     keys: Keys
@@ -172,7 +170,6 @@ def _find_shares(
     return _Shares(
         calls=calls,
         series=series_of_share,
-        first_of_series=series.first[series_of_share],
         request=request,
         route=name_requests(requests, request),
         keys=keys.take(series_of_share),
@@ -318,15 +315,13 @@ def _describe_share(requests: Requests, shares: _Shares, share: int) -> Example:
     calls, request = shares.calls.members(share), Operation(requests, shares.request[share])
     lines = choose_lines(requests, calls)
     call = lines[0].example
-    top, subject = _name_as_released(requests, int(shares.first_of_series[share]), request.row)
     facts, route = _collect_facts(requests, shares, share, lines), shares.route.at(share)
     loops = name_loops(request.service, route, facts.get("in_loops", ()))
     return Example(
         key=(request.service, shares.spell_key(share)),
-        rows=[top, *calls[:ROWS_MAX]],  # the spans that the finding shows
+        rows=[request.row, *calls[:ROWS_MAX]],  # the spans that the finding shows
         culprit=1 + _find_culprit(requests, calls[:ROWS_MAX], call.row),  # an index into those
         facts=facts,
-        subject=subject,
         route=route,
         source=call.source,
         operations=frozenset(
@@ -341,19 +336,6 @@ def _find_culprit(requests: Requests, calls: Int32, example: int) -> int:
     """Return the index of the first call with the example's callers, which the finding shows."""
     number = requests.attributes.number_stacks
     return int((number(calls) == number(np.array([example]))).argmax())
-
-
-def _name_as_released(requests: Requests, first: int, request: int) -> tuple[int, tuple[str, ...]]:
-    """Return the row of the span to show above the calls, and the names in the fingerprint.
-
-    A fingerprint is the hash by which older baselines know a finding, so its names must stay as the
-    releases chose them (calls/released.py). They had no shares: `first` is the row of the first
-    call of the whole series. They may also have taken another span for its `request`.
-    """
-    entry = released.find_entry(requests, first)
-    names = *released.name_span(requests, entry), *released.name_call(requests, first)
-    is_in_request = requests.entry[entry] == request
-    return entry if is_in_request else request, names
 
 
 def _collect_facts(

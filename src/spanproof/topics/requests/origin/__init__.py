@@ -23,10 +23,7 @@ import numpy as np
 from spanproof.arrays import Int64, is_among
 from spanproof.calls.errors import Logged, find_logged, merge_logged, read_callees
 from spanproof.calls.leaks import are_leaked
-from spanproof.calls.operation import Operation
-from spanproof.calls.reasons import (
-    is_address,
-)
+from spanproof.calls.reasons import is_address
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect, together
 from spanproof.rules.searches import Across, Rule
@@ -120,41 +117,32 @@ def _merge(first: _Digest, second: _Digest) -> _Digest:
 
 def _name_addresses(found: Origins) -> Steps[Origins]:
     """With the service in place of an address at which it, and no other, answered calls."""
-    callees = (one.callee for origin in found.values() for one in (origin.failure, origin.released))
+    callees = (origin.failure.callee for origin in found.values())
     addresses = frozenset(filter(is_address, callees))
     if not addresses:
         return found
     answered = yield from collect(partial(_find_services, addresses), or_)
-    n_services = Counter(address for address, *_names in answered)
-    names = {address: own for address, *own in answered if n_services[address] == 1}
+    n_services = Counter(address for address, _service in answered)
+    names = {address: service for address, service in answered if n_services[address] == 1}
 
-    def rename(failure: Failure, nth: int) -> Failure:
-        return (
-            failure._replace(callee=names[failure.callee][nth])
-            if failure.callee in names
-            else failure
-        )
+    def rename(failure: Failure) -> Failure:
+        return failure._replace(callee=names.get(failure.callee, failure.callee))
 
     renamed = (
-        one._replace(
-            failure=rename(one.failure, 0),
-            released=rename(one.released, 1),
-            after=frozenset(rename(waited, 0) for waited in one.after),
-        )
+        one._replace(failure=rename(one.failure), after=frozenset(map(rename, one.after)))
         for one in found.values()
     )
     return add_origins({}, renamed)
 
 
-def _find_services(addresses: frozenset[str], part: Recording) -> set[tuple[str, str, str]]:
-    """(address, service, its released name) wherever one answered a call to these addresses."""
+def _find_services(addresses: frozenset[str], part: Recording) -> set[tuple[str, str]]:
+    """(address, service) wherever one answered a call to these addresses."""
     requests, parent = part.requests, part.identity.parent
     servers = rows_where((requests.kind == SpanKind.SERVER) & (parent >= 0))
     callees = read_callees(requests.attributes, parent[servers])
     places = rows_where(callees.matches(addresses.__contains__))
     pairs = Groups.by(places, callees.codes[places], requests.service.codes[servers[places]])
-    answers = ((callees.at(at), Operation(requests, servers[at])) for at in pairs.first.tolist())
-    return {(address, span.service, span.released.service) for address, span in answers}
+    return {(callees.at(at), requests.service.at(servers[at])) for at in pairs.first.tolist()}
 
 
 RULE: Final = Rule({"origins": Across("the origins of errors", search_origins)}, list_findings)

@@ -119,6 +119,7 @@ class _Description:
         assessment, frames = self.assessment, _label_frames(self.assessment)
         callee = self._name_blamed()
         sort_key = (-self.first.earliest.start_ns,)
+        names = without_files(identify(self.first.failure))
         return Finding.of(
             CODES,
             "status.origin",
@@ -132,8 +133,8 @@ class _Description:
                 *self._describe_stack(),
             ),
             advice=_advise(assessment),
-            subject=identify(self.first.released),
-            identity=without_files(identify(self.first.failure)),
+            subject=names,
+            identity=names,
             headline=self._write_headline(),
             is_crash=assessment.crash is not None,
             source=frames[0].place if frames else assessment.worst.clues.source,

@@ -21,7 +21,7 @@ from spanproof.calls.logged_errors import read_error_events
 from spanproof.calls.operation import Operation
 from spanproof.calls.proxies import count_flags
 from spanproof.calls.rates import RequestCounter, find_entering
-from spanproof.calls.reasons import CANCELLED, reason_of, released_reason_of, without_particulars
+from spanproof.calls.reasons import CANCELLED, reason_of, without_particulars
 from spanproof.calls.requests import Requests
 from spanproof.calls.routes import name_requests
 from spanproof.findings import Harm
@@ -90,7 +90,6 @@ class Origin(NamedTuple):
     """Errors of one operation that are alike, as plain data that adds up over parts."""
 
     failure: Failure  # that of the first span of the input
-    released: Failure  # the same, as fingerprints have it
     position: int  # of that span
     n_spans: int
     earliest: Moment
@@ -258,7 +257,6 @@ def list_origins(
         name = _replace_texts(name, is_request, name_requests(requests, rows))
     events = read_error_events(table)
     remarks = events.join().only(~errors.message.present) if events else None
-    released = read_errors(table, {}, as_released=True)
     kinds = (
         combine_texts(simplify, errors.message).codes
         for simplify in (without_particulars, reason_of)
@@ -301,19 +299,9 @@ def list_origins(
         at, first = int(own[0]), int(own[start[own].argmin()])
         span = Operation(requests, rows[at])
         is_call = requests.kind[span.row] in (SpanKind.CLIENT, SpanKind.PRODUCER)
-        failure, as_released = (
-            Failure(
-                service,
-                name.at(at),
-                read.callee.at(at),
-                text := read.message.at(at),
-                find_reason(text) * is_call,
-            )
-            for service, read, find_reason in (
-                (span.service, errors, reason_of),
-                (span.released.service, released, released_reason_of),
-            )
-        )
+        message = errors.message.at(at)
+        reason = reason_of(message) if is_call else ""
+        failure = Failure(span.service, name.at(at), errors.callee.at(at), message, reason)
         harm = outcomes.harm[own]
         worst = int(own[np.lexsort((start[own], harm))[0]])
         waits = np.unique(waited_in[own])
@@ -324,7 +312,6 @@ def list_origins(
         )
         yield Origin(
             failure=failure,
-            released=as_released,
             position=int(positions[at]),
             n_spans=int(own.size),
             earliest=Moment(int(start[first]), int(positions[first])),

@@ -244,12 +244,8 @@ def _name_queue(requests: Requests, span: Operation, measures: Facts) -> Descrip
         for child in requests.remember(_group_children).members(row)[:_SHOWN]
     )
     key = span.service, span.name, kind
-    return Description(
-        facts,
-        key,
-        (*span.released, kind),
-        operations=frozenset({span.in_service, span.in_route, held_up.in_request, *inner}),
-    )
+    operations = frozenset({span.in_service, span.in_route, held_up.in_request, *inner})
+    return Description(facts, key, operations)
 
 
 def _group_children(requests: Requests) -> Groups:

@@ -79,7 +79,7 @@ def tally_pools(part: Recording) -> Tally:
             "tasks": int(tasks.sizes[case]),
         }
         rows = np.append(parent, tasks.members(case))
-        example = Example((task.service, task.name), rows, facts, task.released, task.request)
+        example = Example((task.service, task.name), rows, facts, task.request)
         return example._replace(culprit=1, operations=frozenset({task.in_route}))
 
     cost = lost * (tasks.sum(are_on_critical_path(requests, tasks.rows)) > 0)
