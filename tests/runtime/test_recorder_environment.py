@@ -6,15 +6,11 @@ import json
 import os
 import subprocess
 import sys
-import threading
-import time
-from types import SimpleNamespace
 
 import pytest
 from tests.support.receiver import receiver, record, recording
 
 import spanproof
-from spanproof.runtime.recorder import patience, posting
 from spanproof.runtime.recorder.settings import resource_of, route_of
 
 pytestmark = pytest.mark.integration
@@ -108,86 +104,58 @@ def test_the_service():
     assert resource_of({"service.name": "first"}, variables)["service.name"] == "first"
 
 
-def test_the_environment_alone_sends_spans_and_they_stay_in_memory(monkeypatch):
+@pytest.mark.parametrize(("send", "sent", "kept"), [(False, [], ["a"]), (True, ["a"], [])])
+def test_spans_go_to_the_environment_s_receiver_only_if_asked(send, sent, kept, monkeypatch):
     with receiver() as (url, got):
         for name, value in otlp(ENDPOINT=url, HEADERS="x-key=green,content-length=1").items():
             monkeypatch.setenv(name, value)
-        with recording(spans_max=8) as recorder:
-            for name in "abcdefghij":
-                record(recorder, name)
-                recorder.flush()
-    assert [(r.names, r.headers["X-Key"]) for r in got] == [([n], "green") for n in "abcdefghij"]
-    table = recorder.table()
-    assert table.spans["name"].to_pylist() == ["spanproof.spans.dropped", *"abcdefgh"]
-    assert table.attribute("spans", "spanproof.spans.dropped_count")[0] == 2
-    recorder.clear()
-    assert len(recorder.table()) == recorder.dropped == 0
+        with recording(send=send) as recorder:
+            record(recorder, "a")
+    assert [(r.names, r.headers["X-Key"]) for r in got] == [([name], "green") for name in sent]
+    assert (recorder.table().spans["name"].to_pylist(), recorder.dropped) == (kept, 0)
 
 
-@pytest.mark.parametrize("trouble", ["hangs", "is busy", "refuses"])
-def test_a_receiver_in_trouble_neither_holds_up_nor_drops(trouble, monkeypatch, capsys):
-    """The receiver answers, or the pause ends, only after the recorder has ended."""
-    ended = threading.Event()
-    monkeypatch.setattr(patience, "LIMIT_S", 0.05)
-    monkeypatch.setattr(
-        posting, "time", SimpleNamespace(**vars(time) | {"sleep": lambda _s: ended.wait()})
-    )
-
-    def answer(_request):
-        if trouble == "hangs":
-            ended.wait()
-        return 200 if ended.is_set() else 400 if trouble == "refuses" else 503, {}, b""
-
-    patience.patience_with.cache_clear()
-    with receiver(then=answer) as (url, _got):
-        try:
-            with recording(environment=otlp(ENDPOINT=url, TIMEOUT="0")) as recorder:
-                record(recorder, "forgotten")
-                assert recorder.force_flush()
-                recorder.clear()
-                record(recorder, "a", "b")
-                assert recorder.force_flush()
-            recorder.flush()
-            assert (recorder.table().spans["name"].to_pylist(), recorder.dropped) == (["a", "b"], 0)
-        finally:
-            ended.set()
-            patience.patience_with.cache_clear()
-            with recorder._lock:  # its last request
-                assert trouble == "refuses" or "not waiting for" in capsys.readouterr().err
+def test_spans_stay_in_memory_if_the_environment_names_no_receiver():
+    with recording(send=True, environment={}) as recorder:
+        record(recorder, "a")
+    assert len(recorder.table()) == 1
 
 
-def test_spans_that_are_neither_sent_nor_kept_are_dropped(monkeypatch):
-    monkeypatch.setattr(patience, "LIMIT_S", 3600)
-    patience.patience_with.cache_clear()
+def test_spans_that_the_environment_s_receiver_refuses_are_dropped():
     with receiver(then=lambda _request: (400, {}, b"")) as (url, _got):
-        with recording(environment=otlp(ENDPOINT=url), spans_max=4) as recorder:
-            for name in "abcdef":
-                record(recorder, name)
-                recorder.flush()
+        with recording(send=True, environment=otlp(ENDPOINT=url)) as recorder:
+            record(recorder, "a", "b")
+            assert not recorder.force_flush()
         assert recorder.dropped == 2
 
 
 def test_json_where_it_is_asked_for():
     partial = (200, {}, b'{"partialSuccess": {"rejectedSpans": "1"}}')
     with receiver(partial) as (url, got):
-        with recording(environment=otlp(ENDPOINT=url, PROTOCOL="http/json")) as recorder:
+        with recording(send=True, environment=otlp(ENDPOINT=url, PROTOCOL="http/json")) as recorder:
             record(recorder, "a", "b")
             recorder.get_tracer("a").start_span("open")
         assert {request.headers["Content-Type"] for request in got} == {"application/json"}
     traces, _dropped, logs = (json.loads(request.body) for request in got)
     assert [s["name"] for s in traces["resourceSpans"][0]["scopeSpans"][0]["spans"]] == ["a", "b"]
-    assert (list(logs), recorder.dropped) == (["resourceLogs"], 0)  # it is kept
+    assert (list(logs), recorder.dropped) == (["resourceLogs"], 1)
 
 
 def test_grpc_is_refused(capsys):
-    with receiver() as (url, got), recording(environment=otlp(ENDPOINT=url, PROTOCOL="grpc")) as r:
+    with (
+        receiver() as (url, got),
+        recording(send=True, environment=otlp(ENDPOINT=url, PROTOCOL="grpc")) as r,
+    ):
         record(r, "a")
     assert (got, len(r.table())) == ([], 1)
     assert "no traces are sent: OTEL_EXPORTER_OTLP_PROTOCOL is grpc" in capsys.readouterr().err
 
 
 def test_open_spans_without_an_address_for_logs_are_reported(capsys):
-    with receiver() as (url, got), recording(environment=otlp(TRACES_ENDPOINT=url)) as recorder:
+    with (
+        receiver() as (url, got),
+        recording(send=True, environment=otlp(TRACES_ENDPOINT=url)) as recorder,
+    ):
         recorder.get_tracer("a").start_span("open")
     assert not got
     assert "set OTEL_EXPORTER_OTLP_LOGS_ENDPOINT" in capsys.readouterr().err

@@ -87,6 +87,7 @@ def test_a_dump_holds_everything_and_forgets_nothing(tmp_path: Path) -> None:
 def test_arguments_that_do_not_go_together(tmp_path: Path) -> None:
     for arguments in (
         {"path": tmp_path / "a.pb", "endpoint": "http://localhost"},
+        {"path": tmp_path / "a.pb", "send": True},
         {"deadlock_after": 1.0},
         {"endpoint": "localhost:4318"},
         {"path": tmp_path / "a.txt"},

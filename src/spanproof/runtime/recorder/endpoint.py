@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import gzip
 import json
-import os
 from collections.abc import Sequence
 from dataclasses import replace
 from http import HTTPStatus
@@ -28,7 +27,6 @@ from spanproof.formats.otlp.start_records_writer import encode_starts, starts_as
 from spanproof.runtime.recorder.columns import table_of
 from spanproof.runtime.recorder.connection import Answer, Connection
 from spanproof.runtime.recorder.operations import Recorded
-from spanproof.runtime.recorder.patience import Patience, patience_with
 from spanproof.runtime.recorder.posting import Poster
 from spanproof.runtime.recorder.settings import Route
 from spanproof.runtime.recorder.sinks import RefusedError, TooLargeError
@@ -54,13 +52,8 @@ class Endpoint:
 
     def __init__(self, traces: Route, logs: Route | None) -> None:
         self.connection = Connection()
-        self._traces = _Requests(traces, self)
-        self._logs = _Requests(logs, self) if logs else None
-
-    @property
-    def patience(self) -> Patience:
-        """This process's, with this receiver."""
-        return patience_with(str(self), os.getpid())
+        self._traces = _Requests(traces, self.connection)
+        self._logs = _Requests(logs, self.connection) if logs else None
 
     def close(self) -> None:
         """Give up the socket."""
@@ -87,14 +80,14 @@ class Endpoint:
 class _Requests:
     """Those of one signal, and what their receiver is known to take."""
 
-    def __init__(self, route: Route, endpoint: Endpoint) -> None:
+    def __init__(self, route: Route, connection: Connection) -> None:
         agent = f"spanproof/{VERSION} Python/{python_version()}"
         headers = {"user-agent": agent, **route.headers}
         self.route = replace(
             route, headers={name: v for name, v in headers.items() if name not in _OF_THE_BODY}
         )
         self._bytes_max, self._gzip = REQUEST_MAX, route.gzip
-        self._endpoint, self._poster = endpoint, Poster(self.route, endpoint.connection)
+        self._poster = Poster(self.route, connection)
 
     def send(self, message: bytes, n_spans: int) -> bytes:
         """The receiver's answer. Raises OSError where it did not take the request."""
@@ -111,7 +104,6 @@ class _Requests:
             raise TooLargeError(size, size)
         if not HTTPStatus.OK <= answer.status < HTTPStatus.MULTIPLE_CHOICES:
             raise RefusedError(answer.meaning)
-        self._endpoint.patience.renew()
         return answer.body
 
     def _post(self, message: bytes, *, packed: bool) -> Answer:
@@ -120,8 +112,7 @@ class _Requests:
             message, about["content-encoding"] = gzip.compress(message, 1, mtime=0), "gzip"
         token = attach(set_value("suppress_instrumentation", True))  # it would have no end
         try:
-            with self._endpoint.patience.posting():
-                return self._poster.post(message, about)
+            return self._poster.post(message, about)
         finally:
             detach(token)
 

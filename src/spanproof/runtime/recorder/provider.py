@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import os
 import signal
-from _thread import RLock, allocate_lock  # `threading`'s may be a traced one
+from _thread import RLock  # `threading`'s may be a traced one
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
 from functools import partial
@@ -26,7 +26,6 @@ from spanproof.runtime.recorder import json_lines, lifetime
 from spanproof.runtime.recorder.attendance import LIMIT_S, Attendance, Onlooker
 from spanproof.runtime.recorder.operations import Recorded
 from spanproof.runtime.recorder.outbox import Outbox
-from spanproof.runtime.recorder.patience import LAST_TRY_S
 from spanproof.runtime.recorder.settings import TIMEOUT_S, resource_of, route_of, tell
 from spanproof.runtime.recorder.sinks import File, Sink, form_of, write_whole
 from spanproof.runtime.recorder.spans import Span
@@ -34,12 +33,11 @@ from spanproof.runtime.recorder.store import Store
 from spanproof.runtime.recorder.tracer import Scope, Tracer
 from spanproof.runtime.recorder.values import kept
 from spanproof.runtime.recorder.watching import Stillness, Watcher
-from spanproof.runtime.system import getpid, monotonic, start_thread, time_ns
+from spanproof.runtime.system import getpid, monotonic, time_ns
 from spanproof.vocabulary.attributes import PROCESS_PID
 from spanproof.vocabulary.concurrency import SPANS_DROPPED, SPANS_DROPPED_COUNT, TASK_RUN
 
-if TYPE_CHECKING:  # these load NumPy and Arrow
-    from spanproof.runtime.recorder.endpoint import Endpoint
+if TYPE_CHECKING:  # it loads NumPy and Arrow
     from spanproof.table import Table
 
 
@@ -49,12 +47,14 @@ class Recorder(TracerProvider):
         recorder = Recorder({"service.name": "shop"}, path="shop.jsonl")
         tracer = recorder.get_tracer("shop")
 
-    Without `path` or `endpoint`, spans stay in memory, and `table` and `otlp` return them.
+    Without `path`, `endpoint` or `send`, spans stay in memory, and `table` and `otlp` return them.
 
     - `resource`: the attributes of the resource.
     - `path`: a file to write, as OTLP/JSON lines or protobuf depending on its extension. A recorder
       with a `path` never sends spans.
     - `endpoint`: the URL of an OTLP/HTTP receiver.
+    - `send`: send to the receiver that the `OTEL_…` variables name. If they name none, spans stay
+      in memory.
     - `flush_every`: the interval in seconds at which a background thread writes finished spans. A
       span that has been open for longer than this is also written once as unfinished.
     - `spans_max`, `events_max`: the size of the buffer. As many again are held during a write, and
@@ -71,10 +71,8 @@ class Recorder(TracerProvider):
     - `certificate`, `client_certificate`, `client_key`: PEM files for TLS.
     - `environment`: the variables to read instead of `os.environ`.
 
-    The `OTEL_…` variables set the service name and the resource. They also provide the endpoint,
-    headers, timeout, protocol, compression and PEM files, unless arguments do. If the endpoint
-    comes only from the environment, spans also stay in memory, and the recorder waits less than a
-    second for a receiver that does not accept them.
+    The `OTEL_…` variables set the service name and the resource. For a recorder that sends, they
+    also provide the headers, timeout, protocol, compression and PEM files, unless arguments do.
 
     Raises UsageError for incompatible arguments, and OSError if `path` cannot be written.
     """
@@ -87,6 +85,7 @@ class Recorder(TracerProvider):
         *,
         path: str | os.PathLike[str] | None = None,
         endpoint: str | None = None,
+        send: bool = False,
         headers: Mapping[str, str] | None = None,
         spans_max: int = 100_000,
         events_max: int = 1_000_000,
@@ -100,7 +99,8 @@ class Recorder(TracerProvider):
         client_certificate: str | os.PathLike[str] | None = None,
         client_key: str | os.PathLike[str] | None = None,
     ) -> None:
-        if path is not None and endpoint is not None:
+        send = send or endpoint is not None
+        if path is not None and send:
             raise UsageError("spans go to a path or to an endpoint", "make two recorders for both")
         environment = os.environ if environment is None else environment
         route = partial(
@@ -118,25 +118,17 @@ class Recorder(TracerProvider):
         )
         timeout = TIMEOUT_S if timeout is None else timeout
         self._sink: Sink | None = None
-        self._unasked: Endpoint | None = None
         if path is not None:
             self._sink = path if isinstance(path, File) else File(path)
-        elif traces := route("traces"):
+        elif send and (traces := route("traces")):
             from spanproof.runtime.recorder.endpoint import Endpoint
 
             self._sink, timeout = Endpoint(traces, route("logs")), traces.timeout_s
-            self._unasked = self._sink if endpoint is None else None
         elif deadlock_after or dump_on_signal:
             raise UsageError("no file for unfinished spans", "give the recorder a path")
         self._resource = resource_of(resource or {}, environment)
         self._outbox = Outbox(self._sink, self._resource, timeout) if self._sink else None
-        self._store = Store(
-            spans_max,
-            events_max,
-            self._make_room if self._sink else None,
-            timeout if self._sink and self._sink.is_prompt else 0.0,
-            copies=self._unasked is not None,
-        )
+        self._store = self._make_store(spans_max, events_max, timeout)
         self._store.resource = self._resource
         self._scopes: dict[tuple[Any, ...], Tracer] = {}
         self._own = self._tracer("spanproof.recorder", "", "", {})
@@ -150,9 +142,7 @@ class Recorder(TracerProvider):
         if self._sink is not None:
             self._watch()
             lifetime.arrange(self)
-        self._give_back = dump_on_signal and lifetime.on_signal(dump_on_signal, self._on_signal)
-        if dump_on_signal is not None and self._give_back is None:
-            raise UsageError("only the main thread can ask for a signal", "make the recorder there")
+        self._give_back = dump_on_signal and self._take_signal(dump_on_signal)
 
     # -- what OpenTelemetry asks for
 
@@ -184,14 +174,8 @@ class Recorder(TracerProvider):
         if watcher is None:
             return
         self.attend(None)
-        if self._unasked is None:
-            watcher.stop(self._timeout)
-            self.dump()
-        else:
-            if not self._write_aside(watcher, self._store.still_open(), LAST_TRY_S):
-                tell(f"not waiting for {self._sink}, which takes no spans")
-            self._outbox = None
-            watcher.stop(0)
+        watcher.stop(self._timeout)
+        self.dump()
         if self._sink is not None:
             self._sink.close()
         lifetime.release(self)
@@ -204,7 +188,7 @@ class Recorder(TracerProvider):
     def dropped(self) -> int:
         """The total number of dropped spans.
 
-        A span is dropped if the buffer is full, or if it can be neither sent nor kept.
+        A span is dropped if the buffer is full, or if it cannot be written or sent.
         """
         return self._store.n_dropped
 
@@ -222,7 +206,7 @@ class Recorder(TracerProvider):
 
     def read_back(self) -> Table | bytes:
         """Internal: all its spans, with the open ones. Raises UsageError if they were sent away."""
-        if self._sink is None or self._unasked is not None:
+        if self._sink is None:
             return self.table(open=True)
         with self._lock:
             self.dump()
@@ -247,7 +231,7 @@ class Recorder(TracerProvider):
 
     def flush(self) -> None:
         """Write the finished spans to the path or endpoint, if there is one."""
-        self._flush(())
+        self._write(())
 
     def dump(self, to: str | os.PathLike[str] | BinaryIO | None = None) -> None:
         """Write the finished spans, and the open spans with their current attributes and events.
@@ -257,7 +241,7 @@ class Recorder(TracerProvider):
         path or endpoint, if it has one.
         """
         if to is None:
-            self._flush(self._store.still_open())
+            self._write(self._store.still_open())
             return
         to = Path(to) if isinstance(to, str | os.PathLike) else to
         form = form_of(to) if isinstance(to, Path) else json_lines
@@ -269,30 +253,6 @@ class Recorder(TracerProvider):
 
     # -- writing
 
-    def _flush(self, still_open: Sequence[Span]) -> None:
-        if self._unasked is None:
-            self._write(still_open)
-        elif (watcher := self._watcher) and not self._unasked.patience.is_spent:
-            self._write_aside(watcher, still_open, 0.0)
-
-    def _write_aside(self, watcher: Watcher, still_open: Sequence[Span], least_s: float) -> bool:
-        """Have another thread write; whether it was done before the patience was spent."""
-        assert self._unasked is not None
-        done = allocate_lock()
-        done.acquire()
-
-        def write() -> None:
-            try:
-                self._write(still_open)
-            finally:
-                done.release()
-
-        if watcher.is_current:
-            start_thread(write)
-        else:
-            watcher.ask(write)  # no thread can be started while the interpreter exits
-        return self._unasked.patience.wait(done, least_s)
-
     def _write(self, still_open: Sequence[Span]) -> None:
         """Write what has ended, and announce these. What cannot be written counts as dropped."""
         if (outbox := self._outbox) is None:
@@ -302,9 +262,7 @@ class Recorder(TracerProvider):
             with self._taking:
                 ended = self._store.take()
             loss = outbox.write(ended)
-            self._store.not_written(loss.n_spans)
-            if self._outbox is None:  # shut down meanwhile
-                return
+            self._store.drop(loss.n_spans)
             untold = self._store.untold
             if (n := untold.n) and not loss.given_up:
                 arrived = not outbox.write([self._dropping(n, untold.since_ns)]).n_spans
@@ -315,9 +273,9 @@ class Recorder(TracerProvider):
 
     def _held(self) -> tuple[list[Recorded], list[Span]]:
         """(what has ended, and what was dropped; what has not ended); nothing is forgotten."""
-        ended, still_open, missing = self._store.held()
-        if missing.n:
-            ended.append(self._dropping(missing.n, missing.since_ns))
+        ended, still_open = self._store.held()
+        if (untold := self._store.untold).n:
+            ended.append(self._dropping(untold.n, untold.since_ns))
         return ended, still_open
 
     def _dropping(self, n: int, since_ns: int) -> Span:
@@ -350,6 +308,12 @@ class Recorder(TracerProvider):
             command = join_words(["spanproof", "check", str(self._sink)], guess_shell())
             message += f"\n  help: run {command}"
         tell(message)
+
+    def _make_store(self, spans_max: int, events_max: int, timeout_s: float) -> Store:
+        if self._sink is None:
+            return Store(spans_max, events_max)
+        wait_s = timeout_s if self._sink.is_prompt else 0.0
+        return Store(spans_max, events_max, self._make_room, wait_s)
 
     def _make_room(self) -> None:
         if not self._asked_for_room and self._watcher is not None:
@@ -389,6 +353,12 @@ class Recorder(TracerProvider):
 
     def _watch(self) -> None:
         self._watcher = Watcher(self._tick, self._every_s)
+
+    def _take_signal(self, number: signal.Signals) -> Callable[[], None]:
+        """Returns what gives the signal back."""
+        if (give_back := lifetime.on_signal(number, self._on_signal)) is None:
+            raise UsageError("only the main thread can ask for a signal", "make the recorder there")
+        return give_back
 
     def _on_signal(self, number: signal.Signals) -> None:
         self._dump_and_tell(f"{number.name} received")

@@ -36,35 +36,11 @@ class Missing:
         self.n += n
 
 
-class Copies:
-    """Spans that were given away and are still wanted in memory: the first ones, within bounds."""
-
-    def __init__(self, spans_max: int, events_max: int) -> None:
-        self.spans: list[Recorded] = []
-        self.missing = Missing()
-        self.n_left_out = 0  # of the last ones that it was given
-        self._spans_max, self._events_max, self._n_events = spans_max, events_max, 0
-
-    def keep(self, ended: list[Recorded]) -> None:
-        """As many of these as there is room for; the others are counted."""
-        has_room = self._n_events < self._events_max
-        fitting = ended[: self._spans_max - len(self.spans)] if has_room else []
-        self._n_events += _n_events(fitting)
-        self.spans += fitting
-        self.n_left_out = len(ended) - len(fitting)
-        self.missing.add(self.n_left_out)
-
-    def clear(self) -> None:
-        """Forget them."""
-        self.spans, self.missing, self._n_events = [], Missing(), 0
-
-
 class Store:
     """At most `spans_max` spans, open ones included, and about `events_max` events of them.
 
     `crowded` is called where a span starts and half of the room is taken, and has another thread
-    take what has ended; if that may be waited for, `wait_s` says how long. With `copies`, what
-    was taken is still `held`.
+    take what has ended; if that may be waited for, `wait_s` says how long.
     """
 
     def __init__(
@@ -73,8 +49,6 @@ class Store:
         events_max: int,
         crowded: Callable[[], None] | None = None,
         wait_s: float = 0.0,
-        *,
-        copies: bool = False,
     ) -> None:
         self.spans: list[Recorded] = []
         self.resource: dict[str, Any] = {}  # of all its spans
@@ -89,7 +63,6 @@ class Store:
         self._spans_max, self._crowded = spans_max, crowded
         self._wait_s, self._waiting_pays = wait_s, True
         self.untold = Missing()  # dropped, and the data does not yet say so
-        self._copies = Copies(spans_max, events_max) if copies else None
 
     def has_room(self) -> bool:
         """Whether one more span can be kept, asked from `high` spans on; if not, it is counted."""
@@ -99,8 +72,6 @@ class Store:
         if len(self.spans) < self._spans_max or self._has_waited():
             return True
         self.drop(1)
-        if self._copies:
-            self._copies.missing.add(1)
         return False
 
     def _has_waited(self) -> bool:
@@ -114,23 +85,13 @@ class Store:
         return len(self.spans) < self._spans_max  # room may have been made since the last look
 
     def drop(self, n: int) -> None:
-        """Count spans that there was no room for."""
+        """Count spans that there was no room for, or that did not arrive."""
         self.untold.add(n)
         self.n_dropped += n
 
-    def not_written(self, n: int) -> None:
-        """Count spans of the last `take` that did not arrive. Those with a copy are not dropped."""
-        self.untold.add(n)
-        self.n_dropped += min(n, self._copies.n_left_out) if self._copies else n
-
-    def held(self) -> tuple[list[Recorded], list[Span], Missing]:
-        """The ended spans with the copies, the open spans, and how many are missing."""
-        ended, still_open = _divided(self.spans[:])
-        if self._copies is None:
-            return ended, still_open, self.untold
-        # `take` may be at work, and then a span is in both lists.
-        ended, still_open = _divided(dict.fromkeys([*self._copies.spans, *ended, *still_open]))
-        return ended, still_open, self._copies.missing
+    def held(self) -> tuple[list[Recorded], list[Span]]:
+        """The ended spans and the open ones."""
+        return _divided(self.spans[:])
 
     def started(self) -> int:
         """How many spans there ever were."""
@@ -145,8 +106,6 @@ class Store:
         self.taken_by = get_ident()
         spans = self.spans[:]
         ended, still_open = _divided(spans)
-        if self._copies:
-            self._copies.keep(ended)
         self.spans[: len(spans)] = still_open
         self.n_events = _n_events(still_open)
         self.batch_end = min(2 * len(still_open) + self._batch, self.high)
@@ -158,8 +117,6 @@ class Store:
         """Forget the spans that have ended, and those that are missing."""
         self.take()
         self.untold = Missing()
-        if self._copies:
-            self._copies.clear()
 
     def clear(self) -> None:
         """Forget everything: what a forked child does with its parent's spans."""

@@ -38,15 +38,10 @@ class Watcher:
         """Have it done soon. Safe in a signal handler."""
         self._jobs.put(job)
 
-    @property
-    def is_current(self) -> bool:
-        """Whether the caller is this thread."""
-        return get_ident() == self._ident
-
     def stop(self, timeout_s: float) -> None:
         """Let it finish what it is at, for that long."""
         self._jobs.put(None)
-        if not self.is_current:
+        if get_ident() != self._ident:
             self._running.acquire(timeout=timeout_s)
 
     def _run(self) -> None:

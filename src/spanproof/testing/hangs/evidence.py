@@ -92,7 +92,7 @@ class Witness:
     def freeze(self, ident: int) -> Evidence:
         """Take a last look. `ident` is the thread that runs the test."""
         self._onlooker.interrupt(self._count_spans(), "the time limit", None)
-        stack, (ended, still_open, _missing) = read_stack(ident), self._store.held()
+        stack, (ended, still_open) = read_stack(ident), self._store.held()
         self._has_frozen = True
         standstills = self._own.store.still_open()[-1:]
         gone = {name for span in standstills for name in self._leave_out_bystanders(span)}
