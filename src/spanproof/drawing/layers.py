@@ -1,4 +1,4 @@
-"""Lays out a small directed graph in layers, after Sugiyama, Tagawa and Toda (1981).
+"""Lays out a directed graph in layers, after Sugiyama, Tagawa and Toda (1981).
 
 Boxes and labels stand in rows, and an edge has a slot of its own in every row that it passes. So
 nothing overlaps, and no edge runs behind a box or a label. It knows sizes, not services.
@@ -7,10 +7,12 @@ A layout from left to right is one from top to bottom, mirrored at the diagonal.
 
 from __future__ import annotations
 
+from bisect import bisect_right
+from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from itertools import combinations, pairwise
-from statistics import fmean
+from heapq import heappop, heappush
+from itertools import count, pairwise
 from typing import Final, NamedTuple
 
 _MARGIN_PX: Final = 12
@@ -20,6 +22,7 @@ _LABEL_GAP_PX: Final = 20  # from a label to the box that its edge ends at
 _STRETCH_MAX_PX: Final = 56  # of a gap between rows
 _PORT_PX: Final = 12  # between edges that meet one box
 _SWEEPS: Final = 8
+_UNLIMITED_PX: Final = 10**7
 
 
 class Size(NamedTuple):
@@ -31,6 +34,9 @@ class Size(NamedTuple):
 
     def mirror(self) -> Size:
         return Size(self.height, self.width, self.aside)
+
+
+_NO_ROOM: Final = Size(0, 0)
 
 
 class Edge(NamedTuple):
@@ -69,7 +75,7 @@ class Layout(NamedTuple):
     routes: list[Route]
 
 
-@dataclass(eq=False)
+@dataclass(eq=False, slots=True)
 class _Slot:
     """A box, a label, or the place where an edge passes a row. `x` is its centre."""
 
@@ -86,7 +92,7 @@ class _Slot:
 
 
 def arrange(
-    sizes: Sequence[Size], edges: Sequence[Edge], width: float, height: float = 0
+    sizes: Sequence[Size], edges: Sequence[Edge], width: float = _UNLIMITED_PX, height: float = 0
 ) -> Layout:
     """From top to bottom, within `width` if every row fits. A cycle's last edge points back.
 
@@ -101,22 +107,14 @@ def arrange(
         if edge.label
     }
     levels = sorted({2 * n for n in layer} | {level for level, _ in labels.values()})
-    boxes = [_Slot(size, levels.index(2 * n)) for size, n in zip(sizes, layer, strict=True)]
-    chains = []
-    label_slots = {i: _Slot(size, levels.index(level)) for i, (level, size) in labels.items()}
-    for i, (upper, lower) in enumerate(downwards):
-        between = [_Slot(Size(0, 0), row) for row in range(boxes[upper].row + 1, boxes[lower].row)]
-        if i in label_slots:
-            between[-1] = label_slots[i]
-        chains.append([boxes[upper], *between, boxes[lower]])
-        for first, second in pairwise(chains[-1]):
-            first.below.append(second)
-            second.above.append(first)
-    slots = boxes + [slot for chain in chains for slot in chain[1:-1]]
-    rows = _order([[slot for slot in slots if slot.row == row] for row in range(len(levels))])
-    for row, level in enumerate(levels):  # edges cross before their labels, where there is room
-        if level % 2:
-            rows[row] = [slot for box in rows[row + 1] for slot in rows[row] if box in slot.below]
+    row_of = {level: row for row, level in enumerate(levels)}
+    boxes = [_Slot(size, row_of[2 * n]) for size, n in zip(sizes, layer, strict=True)]
+    label_slots = {i: _Slot(size, row_of[level]) for i, (level, size) in labels.items()}
+    chains = [
+        _link(boxes[upper], boxes[lower], label_slots.get(i))
+        for i, (upper, lower) in enumerate(downwards)
+    ]
+    rows = _make_rows(boxes + [slot for chain in chains for slot in chain[1:-1]], levels)
     used = _place_across(rows, levels, width)
     bands = _place_down(rows, levels, height)
     for slot in boxes:
@@ -146,39 +144,69 @@ def arrange_sideways(
 
 def _without_cycles(n_boxes: int, edges: Sequence[Edge]) -> list[tuple[int, int]]:
     """(upper, lower) of each edge."""
-    reaches = [{i} for i in range(n_boxes)]
+    below: list[set[int]] = [set() for _ in range(n_boxes)]
     found = []
     for source, target, _ in edges:
-        upper, lower = (target, source) if source in reaches[target] else (source, target)
+        reached, new = {target}, {target}
+        while new := {lower for upper in new for lower in below[upper]} - reached:
+            reached |= new
+        upper, lower = (target, source) if source in reached else (source, target)
+        below[upper].add(lower)
         found.append((upper, lower))
-        for reached in reaches:
-            if upper in reached:
-                reached.update(reaches[lower])
     return found
 
 
 def _layers(sizes: Sequence[Size], edges: list[tuple[int, int]], width: float) -> list[int]:
     """For each box, the first layer below its sources that has room for it."""
-    sources = [[upper for upper, lower in edges if lower == i] for i in range(len(sizes))]
+    sources: list[set[int]] = [set() for _ in sizes]
+    targets: list[set[int]] = [set() for _ in sizes]
+    for upper, lower in edges:
+        sources[lower].add(upper)
+        targets[upper].add(lower)
     layer: dict[int, int] = {}
     filled = [0.0] * (len(sizes) + 1)
-    while len(layer) < len(sizes):
-        i = next(
-            i for i, own in enumerate(sources) if i not in layer and all(s in layer for s in own)
-        )
+    ready = [i for i, own in enumerate(sources) if not own]
+    while ready:
+        i = heappop(ready)
         needed = sizes[i].width + sizes[i].aside + _SPACE_PX
         n = max((layer[source] + 1 for source in sources[i]), default=0)
         while filled[n] and filled[n] + needed > width:
             n += 1
         layer[i] = n
         filled[n] += needed
+        for target in targets[i]:
+            if sources[target] <= layer.keys():
+                heappush(ready, target)
     for i, own in enumerate(sources):  # a box without sources moves down to its targets
-        n = min((layer[lower] - 1 for upper, lower in edges if upper == i), default=0)
+        n = min((layer[target] - 1 for target in targets[i]), default=0)
         needed = sizes[i].width + sizes[i].aside + _SPACE_PX
         if not own and n > layer[i] and filled[n] + needed <= width:
             layer[i] = n
             filled[n] += needed
     return [layer[i] for i in range(len(sizes))]
+
+
+def _link(upper: _Slot, lower: _Slot, label: _Slot | None) -> list[_Slot]:
+    """Returns the slots of an edge, one in each row, and makes them neighbours."""
+    chain = [upper, *(_Slot(_NO_ROOM, row) for row in range(upper.row + 1, lower.row)), lower]
+    if label:
+        chain[-2] = label
+    for first, second in pairwise(chain):
+        first.below.append(second)
+        second.above.append(first)
+    return chain
+
+
+def _make_rows(slots: list[_Slot], levels: list[int]) -> list[list[_Slot]]:
+    rows: list[list[_Slot]] = [[] for _ in levels]
+    for slot in slots:
+        rows[slot.row].append(slot)
+    rows = _order(rows)
+    position = {slot: i for row in rows for i, slot in enumerate(row)}
+    for row, level in zip(rows, levels, strict=True):
+        if level % 2:  # edges cross before their labels, where there is room
+            row.sort(key=lambda slot: position[slot.below[0]])
+    return rows
 
 
 def _order(rows: list[list[_Slot]]) -> list[list[_Slot]]:
@@ -188,19 +216,31 @@ def _order(rows: list[list[_Slot]]) -> list[list[_Slot]]:
     for sweep in range(_SWEEPS):
         down = sweep % 2 == 0
         for row in rows if down else rows[::-1]:
-            wanted = {s: [position[n] for n in (s.above if down else s.below)] for s in row}
-            moving = iter(sorted((s for s in row if wanted[s]), key=lambda s: fmean(wanted[s])))
-            row[:] = [next(moving) if wanted[slot] else slot for slot in row]
-            position.update((slot, i) for i, slot in enumerate(row))
-        crossings = sum(
-            (a - c) * (b - d) < 0
-            for row in rows
-            for (a, b), (c, d) in combinations(
-                [(position[slot], position[below]) for slot in row for below in slot.below], 2
-            )
-        )
+            wanted = {
+                slot: sum(map(position.__getitem__, neighbours)) / len(neighbours)
+                for slot in row
+                if (neighbours := slot.above if down else slot.below)
+            }
+            moving = iter(sorted(wanted, key=wanted.__getitem__))
+            row[:] = [next(moving) if slot in wanted else slot for slot in row]
+            position.update(zip(row, count()))
+        crossings = sum(_count_crossings(row, position) for row in rows)
+        if not crossings:
+            return rows
         tried.append((crossings, [list(row) for row in rows]))
     return min(tried, key=lambda attempt: attempt[0])[1]
+
+
+def _count_crossings(row: list[_Slot], position: dict[_Slot, int]) -> int:
+    """Below a row, an edge crosses those that begin further left and end further right."""
+    ends: list[int] = []
+    n_crossings = 0
+    for slot in row:
+        for end in sorted(map(position.__getitem__, slot.below)):
+            at = bisect_right(ends, end)
+            n_crossings += len(ends) - at
+            ends.insert(at, end)
+    return n_crossings
 
 
 def _offsets(row: list[_Slot]) -> tuple[list[float], float]:
@@ -222,18 +262,12 @@ def _place_across(rows: list[list[_Slot]], levels: list[int], width: float) -> f
         for slot, centre in zip(row, centres, strict=True):
             slot.x = centre + (width - needed) / 2
 
-    def move(i: int, wanted: list[float]) -> None:
-        centres, needed = packed[i]
-        shifts = _ascending([x - centre for x, centre in zip(wanted, centres, strict=True)])
-        for slot, centre, shift in zip(rows[i], centres, shifts, strict=True):
-            slot.x = centre + min(max(shift, 0), width - needed)
-
     for sweep in range(2 * _SWEEPS):
         for i in range(len(rows))[:: -1 if sweep % 2 else 1]:
-            move(i, [fmean(n.x for n in slot.above + slot.below or [slot]) for slot in rows[i]])
+            _move(rows[i], [_amid(slot) for slot in rows[i]], packed[i], width)
     for i, level in enumerate(levels):  # an edge bends before its label, and not again after it
         if level % 2:
-            move(i, [slot.below[0].x for slot in rows[i]])
+            _move(rows[i], [slot.below[0].x for slot in rows[i]], packed[i], width)
     slots = [slot for row in rows for slot in row]
     left = min(slot.x - slot.size.width / 2 for slot in slots)
     for slot in slots:
@@ -241,14 +275,35 @@ def _place_across(rows: list[list[_Slot]], levels: list[int], width: float) -> f
     return round(max(s.x + s.size.width / 2 + s.size.aside for s in slots) + _MARGIN_PX)
 
 
+def _move(
+    row: list[_Slot], wanted: list[float], packed: tuple[list[float], float], width: float
+) -> None:
+    """Moves the slots as near to these places as their order and the width allow."""
+    centres, needed = packed
+    shifts = _ascending([x - centre for x, centre in zip(wanted, centres, strict=True)])
+    if shifts[0] < 0 or shifts[-1] > width - needed:
+        shifts = [min(max(shift, 0), width - needed) for shift in shifts]
+    for slot, centre, shift in zip(row, centres, shifts, strict=True):
+        slot.x = centre + shift
+
+
+def _amid(slot: _Slot) -> float:
+    total, neighbours = 0.0, slot.above + slot.below or [slot]
+    for neighbour in neighbours:  # this is the innermost loop, where `fmean` is too slow
+        total += neighbour.x
+    return total / len(neighbours)
+
+
 def _ascending(values: list[float]) -> list[float]:
     """The nearest sequence that never falls, by pooling adjacent violators."""
-    pools: list[list[float]] = []
+    pools: list[tuple[float, int]] = []
     for value in values:
-        pools.append([value])
-        while len(pools) > 1 and fmean(pools[-2]) > fmean(pools[-1]):
-            pools[-2:] = [pools[-2] + pools[-1]]
-    return [mean for pool in pools for mean in [fmean(pool)] * len(pool)]
+        mean, n = value, 1
+        while pools and pools[-1][0] > mean:
+            before, m = pools.pop()
+            mean, n = (before * m + mean * n) / (m + n), m + n
+        pools.append((mean, n))
+    return [mean for mean, n in pools for _ in range(n)]
 
 
 def _place_down(
@@ -274,22 +329,30 @@ def _place_down(
     return bands
 
 
+def _find_ports(ends: list[tuple[_Slot, _Slot]]) -> dict[int, float]:
+    """Where each edge meets its box, given that box and the edge's next slot."""
+    sharing: defaultdict[_Slot, list[tuple[float, int]]] = defaultdict(list)
+    for i, (box, neighbour) in enumerate(ends):
+        sharing[box].append((neighbour.x, i))
+    ports = {}
+    for box, edges in sharing.items():
+        step = min(_PORT_PX, box.size.width / (len(edges) + 1))
+        for nth, (_, i) in enumerate(sorted(edges)):
+            ports[i] = box.x + step * (nth - (len(edges) - 1) / 2)
+    return ports
+
+
 def _points(
     chains: list[list[_Slot]], bands: list[tuple[float, float]]
 ) -> list[list[tuple[float, float]]]:
     """Each chain from top to bottom: upright within a row, slanted only between rows."""
 
-    def port(i: int, end: int, neighbour: int) -> float:
-        slot = chains[i][end]
-        sharing = sorted((c[neighbour].x, j) for j, c in enumerate(chains) if c[end] is slot)
-        step = min(_PORT_PX, slot.size.width / (len(sharing) + 1))
-        return slot.x + step * ([j for _, j in sharing].index(i) - (len(sharing) - 1) / 2)
-
+    starts = _find_ports([(chain[0], chain[1]) for chain in chains])
+    ends = _find_ports([(chain[-1], chain[-2]) for chain in chains])
     found = []
     for i, (first, *between, last) in enumerate(chains):
-        start, end = port(i, 0, 1), port(i, -1, -2)
-        points = [(start, bands[first.row][1])]
+        points = [(starts[i], bands[first.row][1])]
         points += [(slot.x, y) for slot in between for y in bands[slot.row]]
-        points += [(end, bands[last.row][0])]
+        points += [(ends[i], bands[last.row][0])]
         found.append(list(dict.fromkeys((round(x, 1), y) for x, y in points)))
     return found

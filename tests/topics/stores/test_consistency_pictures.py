@@ -19,7 +19,7 @@ from spanproof.history import NEVER, Operation, Transaction, history_of, transac
 from spanproof.topics.stores.decision import holds, unknown, violated
 from spanproof.topics.stores.lattice import settled
 from spanproof.topics.stores.report import html, strip, text
-from spanproof.topics.stores.report.layers import layers
+from spanproof.topics.stores.report.lattice_svg import lay_out
 from spanproof.topics.stores.report.model import Judged, highest, roots, worth_telling
 from spanproof.topics.stores.report.places import bands
 from spanproof.topics.stores.report.selection import draw
@@ -170,14 +170,24 @@ def test_an_unknown_end_leaves_the_line_to_others():
 @pytest.mark.parametrize("lattice", [name for name in LEVELS if EDGES[name]])
 def test_what_is_stronger_stands_above(lattice):
     edges = tuple((edge.stronger, edge.weaker) for edge in EDGES[lattice])
-    laid = layers(tuple(LEVELS[lattice]), edges)
-    row = {name: i for i, names in enumerate(laid.rows) for name in names if name}
-    row |= {b: row[a] for a, b in laid.equals}
+    levels, layout = lay_out(tuple(LEVELS[lattice]), edges)
+    row = {name: box.y for names, box in zip(levels, layout.boxes, strict=True) for name in names}
     assert set(row) == set(LEVELS[lattice])
     for a, b in edges:
         assert row[a] < row[b] or {(a, b), (b, a)} <= set(edges)
-    for way in laid.ways:
-        assert [i for i, _k in way] == list(range(way[0][0], way[-1][0] + 1))
+
+
+def test_a_level_without_lines_stands_among_the_weak():
+    edges = tuple((edge.stronger, edge.weaker) for edge in EDGES[OPERATIONS])
+    levels, layout = lay_out(tuple(stale().answers), edges)
+    assert layout.boxes[levels.index(["eventual"])].y > layout.height / 2
+
+
+def test_equal_levels_share_a_box_and_an_implied_line_is_not_drawn():
+    edges = ("a", "bb"), ("b", "bb"), ("bb", "b"), ("b", "c"), ("c", "d"), ("a", "d"), ("d", "x")
+    levels, layout = lay_out(("a", "bb", "b", "c", "d"), edges)
+    assert levels == [["a"], ["b", "bb"], ["c"], ["d"]]
+    assert [len(route.points) for route in layout.routes] == [2, 2, 2]
 
 
 def test_the_strongest_that_holds_and_the_weakest_that_does_not():
