@@ -18,7 +18,8 @@ from spanproof.report.known import (
     refuse_partial,
     write_baseline,
 )
-from spanproof.topics.registry import BUILT_IN, REVISIONS
+from spanproof.report.revisions import REVISIONS
+from spanproof.topics.registry import BUILT_IN
 
 LOOP, ORIGIN, GAP = "pattern.n_plus_one", "status.origin", "pattern.gap"
 ALL_CODES = frozenset(BUILT_IN.list_codes())

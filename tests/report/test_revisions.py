@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 
 import pytest
+from tests.support.baselines import read_empty_baseline
 from tests.support.field_worlds import CLIENT, SERVER
 from tests.support.loop_worlds import AUTHOR, COVER, WEB
 from tests.support.parts import check_in_parts
@@ -107,56 +108,60 @@ def test_a_code_is_spared_if_only_its_later_findings_would_fail(fail_on, finding
 
 
 def make_requests(*loops):
-    """Each is a request: (its route, its statements, the milliseconds that each takes)."""
+    """Each is a request: (its route, the attributes of its queries, the milliseconds of each)."""
     world = Script()
-    for route, statements, ms in loops:
-        entry = world.add(WEB, f"GET {route}", SERVER, 0, len(statements) * ms + 1)
-        for nth, statement in enumerate(statements):
-            world.add(WEB, "SELECT", CLIENT, nth * ms, ms, entry, {"db.statement": statement})
+    for route, queries, ms in loops:
+        entry = world.add(WEB, f"GET {route}", SERVER, 0, len(queries) * ms + 1)
+        for nth, attributes in enumerate(queries):
+            world.add(WEB, "SELECT", CLIENT, nth * ms, ms, entry, attributes)
     return world.table
+
+
+# The release reads the statements of the conventions, but not those of Brave.
+AUTHORS, COVERS = ({"db.statement": text} for text in (AUTHOR, COVER))
+BRAVE_AUTHORS, BRAVE_COVERS = ({"sql.query": text} for text in (AUTHOR, COVER))
+OF_RELEASE = read_empty_baseline()["revisions"]
 
 
 @pytest.fixture
 def write(tmp_path):
-    def write(findings=(), without=("codes", "revisions"), **changes):
-        content = json.loads(baseline_of(findings)[0]) | changes
-        path = tmp_path / "known.json"
-        path.write_text(json.dumps({k: v for k, v in content.items() if k not in without}))
+    """A baseline of the release, unless other revisions are given."""
+
+    def write(findings=(), numbers=OF_RELEASE):
+        content = json.loads(baseline_of(findings)[0]) | {"revisions": numbers}
+        (path := tmp_path / "known.json").write_text(json.dumps(content))
         return path
 
     return write
 
 
 def check(table, baseline, **options):
-    return spanproof.check(table, only="pattern", baseline=baseline, fail_on="bug", **options)
+    return spanproof.check(table, only="pattern", baseline=baseline, **options)
 
 
-@pytest.mark.integration
-def test_a_baseline_without_codes_has_the_threshold_of_its_release(write):
-    for n, ms, fails in ((10, 1, False), (29, 1, False), (30, 1, True), (5, 20, True)):
-        table = make_requests(("/a", [AUTHOR] * n, ms))
-        report = check(table, write())
-        assert (report.verdict is Verdict.VIOLATED, report.counts) == (fails, {LOOP: 1})
-        assert ("--write-baseline" in report.text()) != fails
-        assert check(table, write(without=["revisions"])).verdict is Verdict.VIOLATED
-        assert check(table, write(without=[])).verdict is Verdict.VIOLATED
-
-
-def test_the_first_revision_took_every_list_for_a_batch(write):
-    report = check(make_requests(("/a", [f"{AUTHOR} AND kind IN (%s)"] * 40, 1)), write())
-    assert (report.verdict, report.counts) == (Verdict.HOLDS, {LOOP: 1})
-
-
-def test_a_threshold_that_the_user_set_holds_in_every_revision(write, tmp_path):
-    (names := tmp_path / "spanproof.toml").write_text("[check.thresholds]\nn-plus-one-many = 12")
-    table = make_requests(("/a", [AUTHOR] * 12, 1))
-    assert check(table, write(), names=str(names)).verdict is Verdict.VIOLATED
+@pytest.mark.parametrize("numbers", [OF_RELEASE, {}], ids=["of the release", "older"])
+@pytest.mark.parametrize(
+    ("code", "statements", "ms"),
+    [
+        (LOOP, [AUTHOR] * 10, 1),
+        ("pattern.slow_query", [AUTHOR], 900),
+        ("pattern.duplicate_query", ["SELECT a FROM t WHERE id = 1"] * 6, 1),
+    ],
+)
+def test_only_what_the_release_did_not_find_is_excused(write, numbers, code, statements, ms):
+    for key, is_later in (("db.statement", False), ("sql.query", True), ("cassandra.query", True)):
+        queries = [{key: text, "db.system": "mysql"} for text in statements]
+        table = make_requests(*[("/a", queries, ms)] * 5)
+        report = check(table, write(numbers=numbers))
+        assert (report.verdict is Verdict.HOLDS, report.counts) == (is_later, {code: 1})
+        assert ("newer than the baseline" in report.text()) == is_later
+        assert check(table, write(numbers=revisions.REVISIONS)).verdict is Verdict.VIOLATED
 
 
 @pytest.mark.integration
 def test_later_findings_hide_no_failing_one_whatever_the_limit(write):
-    later = [("/a", [AUTHOR] * 20, 1)] * 5  # together they cost more than the other loop
-    table = make_requests(*later, ("/b", [COVER] * 30, 1))
+    later = [("/a", [BRAVE_AUTHORS] * 20, 1)] * 5  # together they cost more than the other loop
+    table = make_requests(*later, ("/b", [COVERS] * 30, 1))
     for limit in (0, 1, None):
         assert check(make_requests(*later), write(), limit=limit).verdict is Verdict.HOLDS
         assert check(table, write(), limit=limit).verdict is Verdict.VIOLATED
@@ -169,47 +174,27 @@ def test_later_findings_hide_no_failing_one_whatever_the_limit(write):
 
 @pytest.mark.integration
 def test_a_known_loop_may_gain_a_later_series(write):
-    known = write(check(make_requests(("/a", [AUTHOR] * 30, 1)), False).findings)
-    for n, verdict in ((12, Verdict.HOLDS), (30, Verdict.VIOLATED)):
-        table = make_requests(("/a", [AUTHOR, COVER] * n + [AUTHOR] * (30 - n), 1))
-        assert check(table, known).verdict is verdict
+    known = write(check(make_requests(("/a", [AUTHORS] * 30, 1)), False).findings)
+    for covers, verdict in ((BRAVE_COVERS, Verdict.HOLDS), (COVERS, Verdict.VIOLATED)):
+        assert check(make_requests(("/a", [AUTHORS, covers] * 30, 1)), known).verdict is verdict
 
 
-def test_a_new_loop_fails_if_the_old_rule_found_any_of_its_series(write):
-    report = check(make_requests(("/a", [AUTHOR, COVER] * 29 + [AUTHOR], 1)), write())
+def test_a_new_loop_fails_if_the_release_found_any_of_its_series(write):
+    report = check(make_requests(("/a", [AUTHORS, BRAVE_COVERS] * 30, 1)), write())
     assert (report.verdict, [len(f.series) for f in report.findings]) == (Verdict.VIOLATED, [2])
 
 
 @pytest.mark.integration
-def test_any_request_that_the_old_rule_found_fails_also_in_parts(write):
-    table = make_requests(*[("/a", [AUTHOR] * 20, 1)] * 4, ("/a", [AUTHOR] * 5, 20))
-    assert check(table, write()).verdict is Verdict.VIOLATED
-    assert check_in_parts(table, 5, baseline=write(), fail_on="bug").verdict is Verdict.VIOLATED
-
-
-def test_a_baseline_of_today_survives_the_next_revision(write, monkeypatch):
-    table, known = make_requests(("/a", [AUTHOR] * 30, 1)), write(without=[])
-    monkeypatch.setitem(revisions.REVISIONS, LOOP, following := revisions.REVISIONS[LOOP] + 1)
-    monkeypatch.setattr(
-        "spanproof.topics.requests.n_plus_one.tallying.find_revisions",
-        lambda _requests, series, _keys, _limits: series.sizes * 0 + following,
-    )
-    assert check(table, known).verdict is Verdict.HOLDS
-    assert check(table, write(without=[])).verdict is Verdict.VIOLATED
+def test_any_request_that_the_release_found_fails_also_in_parts(write):
+    table = make_requests(*[("/a", [BRAVE_AUTHORS] * 20, 1)] * 4, ("/a", [AUTHORS] * 10, 1))
+    report = check(table, write())
+    assert (report.verdict, report.counts) == (Verdict.VIOLATED, {LOOP: 1})
+    assert check_in_parts(table, 5, baseline=write()).verdict is Verdict.VIOLATED
 
 
 def test_each_revision_is_that_of_a_code():
     assert revisions.REVISIONS.keys() <= spanproof.CODES.keys()
 
 
-@pytest.mark.parametrize("key", ["sql.query", "cassandra.query"])
-def test_a_loop_in_the_spans_of_brave_is_read_and_is_newer_than_the_release(write, key):
-    world = Script()
-    entry = world.add(WEB, "GET /a", SERVER, 0, 900)
-    for nth in range(40):
-        world.add(WEB, "select", CLIENT, 20 * nth, 19, entry, {key: AUTHOR})
-    report = check(world.table, False)
-    assert (report.verdict, report.counts) == (Verdict.VIOLATED, {LOOP: 1})
-    assert "40 queries" in report.findings[0].message
-    older = write(without=(), revisions=revisions.REVISIONS | {LOOP: 5})
-    assert check(world.table, older).verdict is Verdict.HOLDS
+def test_no_revision_is_below_that_of_the_release():
+    assert all(revisions.REVISIONS[code] >= number for code, number in OF_RELEASE.items())

@@ -201,7 +201,7 @@ def test_a_finding_names_the_column_of_a_certain_secret(statement, parameter, na
     assert [one.evidence["name"] for one in findings] == [name] * bool(name)
 
 
-def test_the_finding_fails_only_a_build_that_asks_for_notes_and_has_no_older_baseline(tmp_path):
+def test_the_finding_fails_only_a_build_that_asks_for_notes(tmp_path):
     file, baseline = tmp_path / "a.pb", tmp_path / "known.json"
     file.write_bytes(encode(make_query({"db.statement": "UPDATE t SET password = 'plum'"})))
 
@@ -213,9 +213,6 @@ def test_the_finding_fails_only_a_build_that_asks_for_notes_and_has_no_older_bas
     content = json.loads(baseline.read_text()) | {"findings": []}
     baseline.write_text(json.dumps(content))
     assert check("note", "--baseline", baseline) == 1
-    del content["revisions"]["convention.credentials"]
-    baseline.write_text(json.dumps(content))
-    assert check("note", "--baseline", baseline) == 0
 
 
 def test_a_credential_in_a_url_still_fails_a_build_beside_one_in_a_statement():

@@ -17,7 +17,7 @@ from tests.support import engine_works as works
 from tests.support.own_checks import LONGEST
 from tests.support.parts import as_data, compare
 from tests.support.paths import OURS, ROOT
-from tests.support.rule_examples import write_examples
+from tests.support.rule_examples import EXAMPLE_CODES, write_examples
 from tests.support.spark import find_executor, needs_spark, parent_of, repeat_number, send_or_fail
 from tests.support.stored import list_requests, make_store
 
@@ -28,7 +28,6 @@ from spanproof.scale.engine import Stage
 from spanproof.scale.spark import engine as engine_module
 from spanproof.scale.spark import session as session_module
 from spanproof.scale.spark.engine import SparkEngine, spark_engine
-from spanproof.topics.requests.codes import LATER_CODES
 
 pytestmark = pytest.mark.integration
 
@@ -162,7 +161,7 @@ class TestInASession:
     def test_the_rules_about_requests(self, tmp_path):
         path, only = write_examples(tmp_path), "pattern,propagation,convention"
         wanted = spanproof.check(path, only=only)
-        assert wanted.counts.keys() >= LATER_CODES.keys()
+        assert wanted.counts.keys() >= EXAMPLE_CODES
         got = spanproof.check(path, engine="spark", parts=2, only=only)
         assert compare(as_data(wanted), as_data(got)) == []
 

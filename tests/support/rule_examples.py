@@ -6,6 +6,14 @@ import sys
 from tests.support.paths import ROOT
 
 import spanproof
+from spanproof.topics.requests.codes import CODES
+
+EXAMPLE_CODES = CODES.keys() - {  # these have other examples
+    "pattern.retry_storm", "pattern.abandoned_work", "pattern.n_plus_one", "pattern.queue",
+    "pattern.gap", "pattern.serial_calls", "propagation.lost", "propagation.leaked",
+    "convention.unknown_service", "convention.id_in_name", "convention.span_kind",
+    "status.mismatch", "status.origin",
+}  # fmt: skip
 
 _PROGRAM = """
 import random, runpy, sys
@@ -21,7 +29,7 @@ for nth, example in enumerate(names["EXAMPLES"]):
 
 
 def write_examples(folder):
-    """Return the path of a file of protobuf with a fault for each code in `LATER_CODES`."""
+    """Return the path of a file of protobuf with a fault for each code in `EXAMPLE_CODES`."""
     command = [sys.executable, "-c", _PROGRAM, ROOT / "examples/requests/mistakes.py"]
     (folder / "spans.txt").write_bytes(subprocess.check_output(command))
     spanproof.convert(folder / "spans.txt", str(path := folder / "spans.pb"))

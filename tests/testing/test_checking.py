@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 
 import pytest
+from tests.support.baselines import read_empty_baseline
 from tests.support.inner_pytest import run_pytest
 
 pytestmark = pytest.mark.integration
@@ -97,7 +98,7 @@ def test_a_baseline_from_xdist_leaves_only_new_findings(tmp_path):
 
 @pytest.mark.extended
 def test_a_loop_that_is_newer_than_the_baseline_fails_no_test(tmp_path):
-    (tmp_path / "known.json").write_text('{"schema": "spanproof.baseline/1", "findings": []}')
+    (tmp_path / "known.json").write_text(json.dumps(read_empty_baseline()))
     run = run_pytest(tmp_path, "--spanproof", "--spanproof-baseline=known.json", "revised.py")
     run.expect({"test_in_turn": ["pattern.n_plus_one"]})
     assert "not failing: 1 finding; renew it with --spanproof-write-baseline" in run.output

@@ -311,7 +311,7 @@ class CallAttributes(QueryAttributes, SourceAttributes):
         return self.has(names.IS_TEST_CODE)
 
     def are_of_extension(self, rows: Integers) -> Mask:
-        """Which of these spans our extension has added. No release saw them under Java's agent."""
+        """Which of these spans our extension of Java's agent has added."""
         return self.library.take(rows).matches(names.EXTENSION_SCOPE.__eq__)
 
     @cached_property

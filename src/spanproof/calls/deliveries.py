@@ -35,7 +35,6 @@ _JOB_ID: Final = (  # a key of a job queue's own instrumentation, such as bullmq
 _JOB_QUEUES: Final = ("dramatiq", "rq")  # which have no broadcasts
 _TASK_LIBRARY: Final = r"(?i)\b(?:taskiq|arq|huey|saq|procrastinate|bullmq|sidekiq|pg-?boss)\b"
 _FAILURE: Final = r"(?i)exception|fail"  # in the name of an event
-_NEXUS_HANDLER: Final = "NexusOperationHandler:"
 
 
 def find_deliveries(requests: Requests) -> Int32:
@@ -98,7 +97,6 @@ def describe_deliveries(requests: Requests, linked: Requests | None) -> dict[str
                 `sender` is its process
     is_delayed  whether it or its scheduler says that the message is to wait for a given time
     is_starved  whether a busy machine took most of the time of its work
-    is_newer    whether release 0.3.0 knew neither its message nor its scheduler
     """
     rows, linked = requests.remember(find_deliveries), linked or requests
     attributes, scheduler = requests.attributes, linked.scheduler[rows]
@@ -127,16 +125,7 @@ def describe_deliveries(requests: Requests, linked: Requests | None) -> dict[str
         "sender": linked.hashes.of_processes(scheduler),
         "is_delayed": attributes.is_delayed_message[rows] | is_sent_for_later,
         "is_starved": requests.delays.are_delayed[rows],
-        "is_newer": _are_newer(requests, rows, has_own_send=(scheduler >= 0) & ~is_batch),
     }
-
-
-def _are_newer(requests: Requests, rows: Int32, has_own_send: Mask) -> Mask:
-    """Which deliveries only the conventions 1.45 name, or handle a Nexus operation of Temporal."""
-    attributes = requests.attributes
-    has_older_name = attributes.has((*names.OFFSET[1:], *names.MESSAGE_ID))[rows]
-    is_renamed = attributes.has(names.OFFSET[:1])[rows] & ~has_older_name & ~has_own_send
-    return is_renamed | attributes.name.take(rows).matches(lambda name: _NEXUS_HANDLER in name)
 
 
 def describe_senders(requests: Requests) -> dict[str, np.ndarray]:

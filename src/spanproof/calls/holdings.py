@@ -34,7 +34,7 @@ class Holding(NamedTuple):
     row: int
     since: int
     until: int
-    revision: int = 2  # the first of `pattern.pool_timeout` that sees it
+    revision: int = 1  # of `pattern.pool_timeout` (report/revisions.py)
 
 
 def find_open_begins(requests: Requests, entries: Int32, time: int) -> Iterator[int]:

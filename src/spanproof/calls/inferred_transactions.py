@@ -162,7 +162,6 @@ def _follow(
                 end=row,
                 end_ns=int(requests.start[row]) if mark is _Mark.ORM_END else time,
                 commits=role is Act.COMMIT and not requests.attributes.failed[row],
-                is_inferred=True,
                 joined_until_ns=proven_ns,
                 steps=[(step, access) for step, _mark, access in own if access],
             )

@@ -69,13 +69,6 @@ def _take_replies(requests: Requests, rows: Int32, send: Int32) -> Mask:
     return are_replies(requests, rows) & ~is_work
 
 
-def are_newer_queues(requests: Requests, sends: Int32) -> Mask:
-    """Which of these sends release 0.3.0 took for replies, or read without their routing key."""
-    attributes = requests.attributes
-    is_renamed = attributes.has(ROUTING_KEY[:1]) & ~attributes.has(ROUTING_KEY[1:])
-    return _are_named(requests, sends, _REPLY_NAME) | is_renamed[sends]
-
-
 def _are_named(requests: Requests, rows: Integers, pattern: re.Pattern[str]) -> Mask:
     attributes = requests.attributes
     names = attributes.destination, attributes.texts(ROUTING_KEY), attributes.name

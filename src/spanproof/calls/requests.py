@@ -19,7 +19,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.calls.attributes import CallAttributes
 from spanproof.calls.delays import Delays
 from spanproof.calls.entries import cut_requests, find_handlers
@@ -185,16 +185,6 @@ class Requests(Timeline, Remembering):
     @cached_property
     def hashes(self) -> SpanHashes:
         return SpanHashes(self.identity, self.service, self.process)
-
-    def are_respelled(self, rows: Integers) -> Mask:
-        """Which of these calls the releases up to 34c29b81 read otherwise, or not at all."""
-        table, spellings = self.identity.table, self.attributes.spellings
-        found = self.kind[rows] != table.numbers("spans", "kind")[rows]
-        found |= self.end[rows] != table.numbers("spans", "end_time_unix_nano")[rows]
-        found |= spellings.find(lambda one: one.keys or one.timed_events)[rows]
-        if spellings.has_role(Role.PREPARE):  # one that only an attribute marks was a query
-            found |= np.isin(rows, self.parent[spellings.are(Role.PREPARE)])
-        return np.asarray(found)
 
     def coverage(self) -> dict[str, int]:
         """What a check of requests saw, and what it could not use."""

@@ -26,6 +26,7 @@ from spanproof.table.grouping import Groups, number_keys
 from spanproof.vocabulary.instrumentations import Role
 
 START_MAX: Final = 400  # characters at the start of a statement that are looked at
+_REVISION_OF_JOINED: Final = 3  # of all three rules that use it (report/revisions.py)
 
 
 class Act(IntEnum):
@@ -72,7 +73,7 @@ class Transaction:
     Statements outside any recorded transaction make one without a `begin`. `steps` has those that
     write, lock or fail, in their order. `undone` has the ROLLBACK TO of those that have one.
     `is_mixed` says that it may have the statements of several connections. `end_ns` is the time at
-    which it begins to end. For `is_inferred` and `saves`, see inferred_transactions.py. Until
+    which it begins to end. For `saves`, see inferred_transactions.py. Until
     `joined_until_ns`, only a write that has joined an ORM's transaction shows that it is open.
     """
 
@@ -81,7 +82,6 @@ class Transaction:
     end_ns: int = 0
     commits: bool = False
     is_mixed: bool = False
-    is_inferred: bool = False
     joined_until_ns: int = 0
     saves: list[int] = field(default_factory=list)
     steps: list[tuple[int, Act]] = field(default_factory=list)
@@ -93,10 +93,8 @@ class Transaction:
         return [row for row, role in self.steps if role is Act.WRITE and row not in self.undone]
 
     def find_revision(self, time_ns: int) -> int:
-        """The first revision of the rules that knows this transaction to be open at that time."""
-        if not self.is_inferred:
-            return 1
-        return 3 if time_ns < self.joined_until_ns else 2
+        """The revision of a finding that needs this transaction to be open at that time."""
+        return _REVISION_OF_JOINED if time_ns < self.joined_until_ns else 1
 
 
 def find_control(requests: Requests, rows: Int32) -> Integers:

@@ -274,7 +274,7 @@ def _effects(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[
             }
             for at in places[effect]:
                 # A blocked loop makes a query seem slow now and then, but not most of the time.
-                if (effect, code, findings[at].impact.revision) == (_SLOW, _BLOCKED, 1):
+                if (effect, code) == (_SLOW, _BLOCKED) and not findings[at].impact.is_occasional:
                     continue
                 if shared := [owners[name] for name in findings[at].operations if name in owners]:
                     yield min(shared), [at]

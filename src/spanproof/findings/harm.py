@@ -80,12 +80,13 @@ class Impact(NamedTuple):
     requests    how many it affects, by the service and route in which it occurs
     rare_below  with fewer cases it is minor, if there were enough requests to tell
     is_rare     whether that is so; only the whole input shows it, so the report sets it
-    revision    the first revision of its rule that finds it (report/revisions.py)
+    revision    the revision of its rule that added it, if the last release could not find it
     is_later    whether the baseline is older than that revision; the report sets it
     entered     the requests by which those entered the system; its rate counts these
     n_repeats   of a loop or a duplicate query: how many calls it makes in its worst request
     is_cached   whether those are commands of a cache, which cost far less than queries
     is_background  whether work fails that its requests do not wait for, while those succeed
+    is_occasional  of a slow query: whether at least half of its runs are fast
     """
 
     harm: Harm | None = None
@@ -99,3 +100,4 @@ class Impact(NamedTuple):
     n_repeats: int = 0
     is_cached: bool = False
     is_background: bool = False
+    is_occasional: bool = False

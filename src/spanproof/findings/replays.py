@@ -12,6 +12,7 @@ from msgspec import Struct, json, to_builtins
 SPAN: Final = "spanproof.replay"  # it has no parent, but must not count as a request
 RECORD: Final = "spanproof.replay.record"
 FORMAT: Final = 1  # raise it for a change that an older version would misread
+REVISION: Final = 3  # of the races that the last release could miss (report/revisions.py)
 
 Verdict = Literal["fixed", "replaced", "unconfirmed"]
 Extent = Literal["", "part", "pair"]
@@ -39,7 +40,6 @@ class Proof(Struct, frozen=True, omit_defaults=True):
     """A race that has happened twice. All its texts are short, and have no secrets.
 
     key         the same for the same stale write, whatever its partner and its line
-    former_key  the key that release 0.3.0 gave it, if that is another; baselines and mutes have it
     schedule    the steps that matter; if `n_hidden` are left out, `steps` has all
     requests    A and B, each as its method and its path; `routes` has their routes
     outcomes    sentences on how it ends, and on how the serial orders do
@@ -47,7 +47,9 @@ class Proof(Struct, frozen=True, omit_defaults=True):
     handler     the view, if the race is in another file: its path and its line
     is_at_read  the write itself is right, and only acts on old data
     is_before_lock  the code takes a lock, but only after the stale read
-    revision    2 if release 0.3.0 could not find it, or gave it another code
+    revision    as in `Impact`
+
+    Stored proofs may have further fields, which are ignored.
     """
 
     code: str
@@ -70,7 +72,6 @@ class Proof(Struct, frozen=True, omit_defaults=True):
     handler: tuple[str, int] | None = None
     is_at_read: bool = False
     is_before_lock: bool = False
-    former_key: str = ""
     n_hidden: int = 0
     steps: list[Row] = []
     revision: int = 1

@@ -25,8 +25,8 @@ from spanproof.report.former_names import (
     identify_renamed,
     match_former_names,
 )
-from spanproof.report.revisions import find_outdated
-from spanproof.topics.registry import BUILT_IN, REVISIONS, Registry
+from spanproof.report.revisions import REVISIONS, find_outdated
+from spanproof.topics.registry import BUILT_IN, Registry
 from spanproof.topics.requests.codes import CODES as OF_REQUESTS
 from spanproof.topics.requests.codes import INCIDENT
 

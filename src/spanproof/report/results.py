@@ -12,7 +12,7 @@ from spanproof.findings.durations import plural, unread
 from spanproof.report.gate import Gate
 from spanproof.report.model import COMMAND, CheckResult, Report
 from spanproof.report.places import OF_REQUESTS
-from spanproof.topics.registry import REVISIONS, Registry
+from spanproof.topics.registry import Registry
 
 
 def find_failing(
@@ -23,8 +23,7 @@ def find_failing(
 ) -> set[str]:
     """The codes that fail their checks. One that is explained whole fails only with a cause.
 
-    A cause that the baseline cannot know fails nothing, and so excuses nothing. The exception is
-    a revised rule that proves its effects: they had another cause before, and so have no entries.
+    A cause that the baseline cannot know fails nothing, and so excuses nothing.
     """
     counts = {code: n for each in judgements for code, n in each.counts.items()}
     stopped = {
@@ -33,12 +32,10 @@ def find_failing(
         for code in each.counts
         if gate.stops(code, _find_worst(each, code, registry))
     }
-    proving = {cause for each in judgements for by in each.explains.values() for cause in by}
-    unknown = gate.later_codes - (proving & REVISIONS.keys())
 
     def fails(code: str) -> bool:
         by = explained.get(code, {})
-        n_explained = sum(n for cause, n in by.items() if cause not in unknown)
+        n_explained = sum(n for cause, n in by.items() if cause not in gate.later_codes)
         return code in stopped and (n_explained < counts[code] or any(map(fails, by)))
 
     return set(filter(fails, counts))

@@ -1,8 +1,9 @@
 """Revisions of rules: an upgrade must not fail a build whose baseline is older than a rule.
 
-A rule gets a new revision when it begins to find more than a release did. Each finding states the
-first revision that makes it (`Impact.revision`), and a baseline records the revisions that wrote
-it. A finding of a later revision is shown, but fails nothing until the baseline is written again.
+A rule gets a new revision when it begins to find more than the last release did. It gives that
+number to the added findings (`Impact.revision`), and leaves all others at 1. A baseline records the
+revisions that wrote it. A finding with a higher one is shown, but fails nothing until the baseline
+is written again. So a baseline from before the last release excuses what one of that release does.
 The same holds for a finding that earlier probes could not see (former_names.py).
 """
 
@@ -13,9 +14,48 @@ from dataclasses import replace
 from typing import Final
 
 from spanproof.findings import Finding, Judgement
+from spanproof.findings.races import BY_HARM
 from spanproof.report.former_names import was_unseen, was_unseen_later
 from spanproof.report.gate import Gate
-from spanproof.topics.registry import REVISIONS
+
+REVISIONS: Final = {
+    # These have grown since the last release, by the findings that each comment names.
+    "convention.unknown_service": 2,  # spans without any name
+    "lock.starvation": 2,  # beside a thousand longer waits
+    "pattern.call_in_transaction": 3,  # JDBC in an ORM's transaction
+    "pattern.duplicate_query": 4,  # Brave's statements
+    "pattern.missing_index": 4,  # an OR across levels of partitions
+    "pattern.n_plus_one": 6,  # small fixtures of tests, Spring's runners, Brave's statements
+    "pattern.pool_timeout": 3,  # transactions that never end, JDBC in an ORM's transaction
+    "pattern.sent_before_commit": 3,  # JDBC in an ORM's transaction
+    "pattern.slow_query": 4,  # Brave's statements
+    "propagation.lost": 3,  # many tasks that follow one request
+    # A double-checked variable whose value is completed after it was stored.
+    "race.happens_before": 3,
+    "race.predictable": 3,
+    "race.schedulable": 3,
+    "race.sync_preserving": 3,
+    # Races behind a released lock, on further keys of a cache, and of notifications.
+    **dict.fromkeys(BY_HARM, 3),
+    # These mark no finding. Baselines hold their numbers, so a rule that grows counts on from here.
+    "consistency.session": 2,
+    "convention.credentials": 2,
+    "pattern.abandoned_work": 2,
+    "pattern.backlog": 3,
+    "pattern.blocked_server": 3,
+    "pattern.database_deadlock": 2,
+    "pattern.many_attempts": 2,
+    "pattern.poison_message": 2,
+    "pattern.processed_twice": 3,
+    "pattern.queue": 3,
+    "pattern.retry_storm": 2,
+    "propagation.leaked": 3,
+    "race.lockset": 2,
+    "raft.no_leader": 2,
+    "skew.explained": 2,
+    "status.origin": 4,
+}
+"""The current revision of each rule that has ever grown. All others have 1."""
 
 _NOTICE: Final = (
     "The rule did not find this when the baseline was written, so it does not fail the check."

@@ -32,7 +32,8 @@ IsUsual = Callable[[int, int, Thresholds], bool]
 def keep_usual(subject: str, find: Within, count: Count, *tests: IsUsual) -> Across:
     """A search whose result is the tally of `find`, with only the keys whose cases are usual.
 
-    The n-th test is that of the rule's n-th revision, and one of them must pass.
+    One of the tests must pass. The strictest comes first, and the place of the first one that
+    passes becomes the total's `doubt`.
     """
     return Across(subject, partial(_search, find, count, tests))
 
@@ -66,7 +67,7 @@ def _search(
     for name, total in found.items():
         passes = [test(n_cases[total.worst.key], n_all[total.worst.key], limits) for test in tests]
         if any(passes):
-            usual[name] = total._replace(revision=max(total.revision, passes.index(True) + 1))
+            usual[name] = total._replace(doubt=passes.index(True))
     return usual, {}
 
 

@@ -79,7 +79,8 @@ class Total(NamedTuple):
     `entered` are the requests by which `requests` entered the system. A busy machine may explain
     `n_unclear` of the cases, and `n_at_start` are part of a server's start. `outside` has their
     times if all are outside any request, by which starts.py finds a start that nothing marks.
-    Tests have caused `n_in_tests` of them.
+    Tests have caused `n_in_tests` of them. If a rule accepts weaker signs too, `doubt` says how
+    weak the sign of the clearest case is; 0 is the strongest.
     """
 
     n_cases: int
@@ -98,6 +99,7 @@ class Total(NamedTuple):
     n_unclear: int = 0
     n_at_start: int = 0
     n_in_tests: int = 0
+    doubt: int = 0
     outside: Outside = {}  # noqa: RUF012 - never changed
 
     @property
@@ -124,6 +126,7 @@ class Total(NamedTuple):
             n_in_tests=self.n_in_tests + other.n_in_tests,
             outside=add_work(self.outside, other.outside),
             revision=min(self.revision, other.revision),
+            doubt=min(self.doubt, other.doubt),
             lines=self.lines + other.lines,
         )
 
@@ -369,6 +372,7 @@ def sum_cases(
     n_spans: Numbers | None = None,
     cost_ns: Numbers | None = None,
     revisions: Integers | None = None,
+    doubts: Integers | None = None,
     unclear: Mask | None = None,
     at_start: Mask | None = None,
     in_tests: Mask | None = None,
@@ -394,6 +398,7 @@ def sum_cases(
             *describe(case),
             gather(groups.members(k)),
             revision=1 if revisions is None else int(revisions[groups.members(k)].min()),
+            doubt=0 if doubts is None else int(doubts[groups.members(k)].min()),
             lines=sum_lines(groups.members(k)),
             n_unclear=_count_chosen(unclear, groups.members(k)),
             n_at_start=_count_chosen(at_start, groups.members(k)),

@@ -3,23 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from functools import cache
 from typing import Final
 
 from spanproof.errors import UsageError, suggestion
 from spanproof.findings import Code, Severity
 from spanproof.rules import concerns
 from spanproof.rules.check import Check
-from spanproof.topics.requests.codes import ABOUT_INCIDENT, INCIDENT, LATER_CODES
-from spanproof.topics.requests.codes import CODES as REQUEST_CODES
+from spanproof.topics.requests.codes import ABOUT_INCIDENT, INCIDENT, select_codes
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary import parallel, pram, turing
 
 _BY_PROCESS: Final = "its spans are gathered, by process if need be; unknown if one does not fit"
-
-
-def _select_rules(check: str) -> dict[str, Code]:
-    return {code: row for code, row in REQUEST_CODES.items() if code.startswith(f"{check}.")}
 
 
 CHECKS: Final = {
@@ -55,7 +49,7 @@ CHECKS: Final = {
         Check(
             name="status",
             package="spanproof.topics.requests",
-            codes=_select_rules("status"),
+            codes=select_codes("status"),
             question="Where did errors begin, and do both ends of a call report the same outcome?",
             sound="yes, for the recorded statuses; its findings are notes, which do not fail the "
             "check",
@@ -273,7 +267,7 @@ CHECKS: Final = {
         Check(
             name="propagation",
             package="spanproof.topics.requests",
-            codes=_select_rules("propagation"),
+            codes=select_codes("propagation"),
             question="Is each request one trace, and each trace one request?",
             sound="no: it infers from times, paths and message ids. Its findings are warnings "
             "and notes, which do not fail the check",
@@ -288,7 +282,7 @@ CHECKS: Final = {
         Check(
             name="pattern",
             package="spanproof.topics.requests",
-            codes=_select_rules("pattern"),
+            codes=select_codes("pattern"),
             question="Do requests, queries, messages or agents repeat work or wait needlessly?",
             sound="yes, for the recorded times; the data cannot show whether a pattern is intended",
             complete="for spans with kinds and attributes, above the thresholds",
@@ -302,7 +296,7 @@ CHECKS: Final = {
         Check(
             name="convention",
             package="spanproof.topics.requests",
-            codes=_select_rules("convention"),
+            codes=select_codes("convention"),
             question="Do spans have proper names and kinds, no credentials and no doubles?",
             sound="yes, for the recorded names and kinds; credentials and doubles are inferred. "
             "Its findings are notes, which do not fail the check",
@@ -330,87 +324,14 @@ CHECKS: Final = {
 }
 
 
-# Codes keep the order in which they were released, since SARIF numbers its rules by it.
-REVISIONS: Final = {
-    "pattern.blocked_server": 3,  # 2: clients without spans. 3: Rust's busy time.
-    # 2: tasks that start after their request, or share their name with others. 3: many at once.
-    "propagation.lost": 3,
-    "propagation.leaked": 3,  # 2: a parent that is still open. 3: timers and consumers.
-    # 2: waits that end when another request releases a slot. 3: a query of several spans holds it.
-    "pattern.queue": 3,
-    # 2: 10 fast calls instead of 30, queries at once, short IN lists. 3: inserts of a few rows.
-    # 4: prepared statements, HTTP calls at once, operations that dominate a request.
-    # 5: five queries at once from one line, and queries for each item that look like pages.
-    #    Also the spellings of Java's, Go's and Rust's libraries.
-    # 6: two rows in a test's fixture, and the calls of a test's own tasks and templates.
-    #    Also the loops in Spring's runners, and Brave's statements.
-    "pattern.n_plus_one": 6,
-    # 2: prepared statements, and a statement that is only often slow. 3: those spellings.
-    # 4: Brave's statements.
-    "pattern.slow_query": 4,
-    # 2: an index of another method, collation or order. 3: MySQL's order by several columns, the
-    #    collation of `lower(column)`, and a join from a partition.
-    "pattern.missing_index": 4,
-    "pattern.duplicate_query": 4,  # 2: prepared statements. 3: those spellings. 4: Brave's.
-    # 2: transactions without a BEGIN, and writes that an ORM delays.
-    # 3: JDBC in an ORM's transaction.
-    **dict.fromkeys(("pattern.call_in_transaction", "pattern.sent_before_commit"), 3),
-    # 2: wrapped errors, failed waits, exceptions without a status, and holders without a BEGIN.
-    # 3: transactions that never end, and JDBC in an ORM's transaction.
-    "pattern.pool_timeout": 3,
-    # Races that were taken for a worse one: in the same function, or through the same helper.
-    # Also races through outside calls, jobs, keys and new pairs, and guards with right rows.
-    "replay.harmless": 3,
-    **dict.fromkeys(("replay.lasting_damage", "replay.guard_passed_twice", "replay.deadlock"), 3),
-    **dict.fromkeys(("replay.overwritten_column", "replay.wrong_rows", "replay.server_error"), 3),
-    "skew.explained": 2,  # children that start slightly early
-    # 2: a consumer that has stopped. 3: a work queue with a name of replies, the conventions 1.45
-    #    and Temporal's Nexus operations.
-    "pattern.backlog": 3,
-    # 2: an error that nearly every request handles; an unreported timeout.
-    # 3: requests without a response, work that their end cancels, consumers that only log.
-    # 4: calls that end with an exception, and have no status.
-    "status.origin": 4,
-    # Those calls too.
-    **dict.fromkeys(("pattern.retry_storm", "pattern.many_attempts"), 2),
-    **dict.fromkeys(("pattern.abandoned_work", "pattern.database_deadlock"), 2),
-    # 2: a job that runs in each of several processes. 3: the conventions 1.45, and Nexus.
-    "pattern.processed_twice": 3,
-    "pattern.poison_message": 2,  # the conventions 1.45, and Nexus
-    # 2: the items of containers that `record --memory` names.
-    # 3: a double-checked variable whose value is completed after it was stored.
-    **dict.fromkeys(("race.schedulable", "race.sync_preserving", "race.predictable"), 3),
-    "race.happens_before": 3,
-    "race.lockset": 2,
-    "lock.starvation": 2,  # beside a thousand longer waits
-    "consistency.session": 2,  # a session that reads its own overwritten write
-    "convention.unknown_service": 2,  # spans without any name
-    "convention.credentials": 2,  # in statements and their parameters
-    "raft.no_leader": 2,  # a few elections within moments, which are not endless
-}
-"""The current revision of each rule that has grown (report/revisions.py). All others have 1."""
-
-_FIRST: Final = ("causality", "skew", "structure", "race", "deadlock", "lock", "log")
-_LATER: Final = ("status.mismatch", *LATER_CODES)  # added to a check that was released
 CODES: dict[str, Code]
-"""The finding codes of all checks, each with its severity, title and advice; made at first use."""
-
-
-@cache
-def _codes() -> dict[str, Code]:
-    codes = {code: row for name in (*_FIRST, *CHECKS) for code, row in CHECKS[name].codes.items()}
-
-    def rank(code: str) -> tuple[bool, ...]:
-        is_newest = code == "deadlock.dead_thread"
-        return is_newest, code.startswith("replay."), code in _LATER, code in LATER_CODES
-
-    return {code: codes[code] for code in sorted(codes, key=rank)}
+"""The finding codes of all checks, each with its severity, title and advice; loaded at use."""
 
 
 def __getattr__(name: str) -> dict[str, Code]:
     if name != "CODES":
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return _codes()
+    return BUILT_IN.list_codes()
 
 
 class Registry:
@@ -423,7 +344,7 @@ class Registry:
         return Registry, (self.own,)
 
     def list_codes(self) -> dict[str, Code]:
-        return _codes() | {code: row for check in self.own for code, row in check.codes.items()}
+        return {code: row for check in self.checks.values() for code, row in check.codes.items()}
 
     def check_of(self, code: str) -> Check | None:
         """The check that a code, a property or a check's own name belongs to."""

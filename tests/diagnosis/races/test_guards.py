@@ -11,7 +11,7 @@ from spanproof.diagnosis.races.text import describe_race
 from spanproof.findings.races import GUARD_PASSED_TWICE, HARMLESS, OVERWRITTEN_COLUMN, WRONG_ROWS
 from spanproof.findings.replays import Proof
 from spanproof.probe.races.answers import has_credential
-from spanproof.probe.races.model import CACHE, RESULT, Answer, Ending
+from spanproof.probe.races.model import CACHE, NOTIFICATION, RESULT, Answer, Ending
 
 ENDED = Answer((Ending(RESULT, ""),))
 CHARGES = "pay.example/v1/charges"
@@ -56,7 +56,6 @@ def test_the_last_item_is_shown_in_full_if_the_second_is_turned_away(success, re
     proof = prove(stage({"kayak": {"free": 1}}, lambda db: take(db, success, refusal)))
     assert proof.code == code
     assert ("although the rows look right" in proof.gist) == (code == GUARD_PASSED_TWICE)
-    assert proof.revision == (2 if code == GUARD_PASSED_TWICE else 1)
 
 
 @pytest.mark.parametrize(
@@ -126,7 +125,7 @@ def test_what_counts_as_a_credential(cookie, body, is_credential):
 def test_a_lock_in_memory_makes_any_race_minor_and_is_named():
     race = stage({"kayak": {"free": 1}}, take)._replace(is_locked_in_memory=True)
     proof = prove(race)
-    assert (proof.code, proof.revision) == (HARMLESS, 2)
+    assert proof.code == HARMLESS
     assert proof.gist.startswith("only a lock in memory")
     assert "between the processes of a server" in describe_race(race)
 
@@ -149,7 +148,7 @@ def pay(db, key="", refusal=409, *, adds_row=False):
 def test_a_second_charge_is_shown_in_full_whatever_the_answers(refusal, pause):
     race = stage({"booking": {"paid": False}}, lambda db: pay(db, refusal=refusal), pause=pause)
     proof = prove(race)
-    assert (proof.code, proof.kind, proof.revision) == (GUARD_PASSED_TWICE, "check, then update", 2)
+    assert (proof.code, proof.kind) == (GUARD_PASSED_TWICE, "check, then update")
     assert proof.gist.endswith(f"POST {CHARGES} is sent 2 times instead of 1")
     assert [row.text for row in proof.schedule].count(f"call POST {CHARGES}") == 2
     assert f"before the call POST {CHARGES}" in proof.advice
@@ -205,13 +204,13 @@ def settle(db, answer=200):
 def test_a_silent_guard_counts_for_a_route_that_has_found_its_work_done(other, writes, code):
     race = stage({"top_up": {"settled": False}}, settle)
     proof = prove(race, "POST /a", other, writes=writes)
-    assert (proof.code, proof.revision) == (code, 2 if code == GUARD_PASSED_TWICE else 1)
+    assert proof.code == code
 
 
 def test_a_job_against_itself_has_no_status_and_a_test_that_calls_it():
     race = stage({"top_up": {"settled": False}}, lambda db: settle(db, ENDED))
     proof = prove(race, "job billing.tasks.settle")
-    assert (proof.code, proof.revision) == (GUARD_PASSED_TWICE, 2)
+    assert proof.code == GUARD_PASSED_TWICE
     assert proof.message == (
         "job billing.tasks.settle twice at once: both get past the check that stops the second; "
         "credit gets 2 new rows instead of 1"
@@ -250,7 +249,7 @@ def count_try(db, key="tries:7", *, logs=False):
 )
 def test_a_lost_count_in_a_cache_is_named_by_its_pattern(before, after, logs):
     proof = prove(stage({CACHE: before}, lambda db: count_try(db, logs=logs)))
-    assert (proof.code, proof.kind, proof.revision) == (WRONG_ROWS, "lost update", 2)
+    assert (proof.code, proof.kind) == (WRONG_ROWS, "lost update")
     assert proof.gist == f"the cache's key tries:? is {after}"
     assert [row.text for row in proof.schedule if row.role] == ["cache GET (stale)", "cache SET"]
     assert "incr()" in proof.advice
@@ -307,24 +306,43 @@ def test_a_code_in_a_cache_that_is_used_twice(opens_session):
     assert "123456" not in repr(proof)
 
 
-def test_a_race_that_earlier_replays_missed_has_a_later_revision():
-    def find_revision(effect="mail"):
-        def count(db):
-            kayak = db.get("kayak")
-            db.write_key("seen", "1")
-            db.send(effect)
-            kayak.free -= 1
-            kayak.save()
+def change_steps(race, system=None, **change):
+    steps = (
+        one._replace(**change) if system in (None, one.system) else one for one in race.run.steps
+    )
+    return race._replace(run=race.run._replace(steps=tuple(steps)))
 
-        race = stage({"kayak": {"free": 5}}, count)
-        return prove(race).revision, race
 
-    revision, race = find_revision()
-    assert revision < 3
-    assert find_revision("PostgreSQL NOTIFY")[0] == 3
-    for change in ({"takes_lock": True}, {"verb": "SADD+SET"}):
-        steps = tuple(
-            step._replace(**change) if step.system == CACHE or "takes_lock" in change else step
-            for step in race.run.steps
-        )
-        assert prove(race._replace(run=race.run._replace(steps=steps))).revision == 3
+def stage_beside_a_cache():
+    def count(db):
+        kayak = db.get("kayak")
+        db.write_key("seen", "1")
+        db.send(NOTIFICATION)
+        kayak.free -= 1
+        kayak.save()
+
+    return stage({"kayak": {"free": 5}}, count)
+
+
+def test_a_race_behind_a_released_lock_is_newer_than_the_release():
+    race = stage_beside_a_cache()
+    assert (prove(race).revision, prove(change_steps(race, takes_lock=True)).revision) == (1, 3)
+
+
+def test_a_pipeline_makes_a_race_newer_than_the_release_only_if_it_takes_part():
+    in_cache = stage({CACHE: {}}, lambda db: count_try(db, logs=False))
+    assert prove(in_cache).revision == 1
+    for race, revision in ((in_cache, 3), (stage_beside_a_cache(), 1)):
+        assert prove(change_steps(race, CACHE, tables=("tries:7", "b"))).revision == revision
+    assert prove(change_steps(stage_beside_a_cache(), CACHE, verb="SADD+SET")).revision == 1
+
+
+def test_a_notification_makes_a_race_newer_than_the_release_only_if_it_is_repeated():
+    def announce(db):
+        kayak = db.get("kayak")
+        if kayak.free:
+            db.update("kayak", free=0)
+            db.send(NOTIFICATION)
+
+    assert prove(stage({"kayak": {"free": 1}}, announce)).revision == 3
+    assert prove(stage_beside_a_cache()).revision == 1

@@ -57,7 +57,7 @@ def test_the_read_and_the_write_are_named_in_the_function_that_they_share():
     assert quote_blamed(race) == THROUGH_HELPERS
     proof = prove(race)
     assert {row.function for row in proof.schedule} == {"spend"}
-    assert (proof.key, proof.former_key) == (f"card in {FILE} spend", f"card in {FILE} store")
+    assert proof.key == f"card in {FILE} spend"
     assert "that query is in load() in test_lines.py" in proof.advice
     [read, sender, *_] = (line.split() for line in describe_race(race).splitlines()[3:])
     assert (read[-2:], sender[:2], sender[-1]) == (
@@ -74,7 +74,7 @@ def test_without_helpers_the_lines_and_the_key_stay():
 
     proof = prove(stage(ROWS, view))
     assert not any(row.inner for row in proof.schedule)
-    assert (proof.key, proof.former_key) == (f"member in {FILE} view", "")
+    assert proof.key == f"member in {FILE} view"
     assert "that query" not in proof.advice
 
 
@@ -157,12 +157,11 @@ def wrap(race, *wrappers):
 
 
 @pytest.mark.parametrize("functions", [(spend,), (edit, reset)])
-def test_wrappers_change_nothing_but_the_former_key(functions):
+def test_wrappers_change_nothing(functions):
     race = stage(ROWS, *functions)
     wrapped = wrap(race, ("/app/guard.py", 3, "guard"), ("/app/tags.py", 18, "wrapper"))
     plain, proof = prove(race), prove(wrapped)
     assert (proof.schedule, proof.key, proof.advice) == (plain.schedule, plain.key, plain.advice)
-    assert proof.former_key == f"{plain.table} in /app/tags.py wrapper"
     assert describe_race(wrapped) == describe_race(race)
 
 
@@ -277,7 +276,6 @@ def test_the_insert_and_the_update_of_one_function_are_two_findings():
         for rows, pause in (({}, 2), ({"attempt": {"n": 1}}, 1))
     )
     assert insert.key != update.key
-    assert insert.former_key == update.key
 
 
 def test_an_insert_and_an_update_that_one_lock_ends_are_one_finding():

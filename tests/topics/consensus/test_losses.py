@@ -16,9 +16,6 @@ from tests.support.raft_logs import (
     zap,
 )
 
-from spanproof import Verdict
-from spanproof.report.known import baseline_of
-
 LAGGING = "raft.lagging_node"
 LEADS, STEPS_DOWN = "a1 became leader at term 4", "a1 became follower at term 5"
 HIGHER = "a1 [term: 4] received a MsgAppResp message with higher term from b2 [term: 5]"
@@ -99,15 +96,10 @@ def test_the_text_counts_the_causes_of_many_losses():
     assert "higher term (3)" in check(timed(repeated(8, LEADER, NEWER, FOLLOWER))).text()
 
 
-def test_two_quick_elections_are_not_endless_and_fail_no_old_baseline(tmp_path):
+def test_two_quick_elections_are_not_endless():
     quick, slow = (timed(repeated(2, CANDIDATE, every=every)) for every in (1, 5))
     assert check(quick).counts == {"raft.no_leader": 1}
     assert check(slow).counts == {"raft.endless_elections": 1}
-    baseline = json.loads(baseline_of(check(slow).findings)[0])
-    del baseline["revisions"]["raft.no_leader"]
-    (path := tmp_path / "known.json").write_text(json.dumps(baseline))
-    assert check(quick, baseline=path, fail_on="note").verdict is not Verdict.VIOLATED
-    assert check(quick[:1], baseline=path, fail_on="note").verdict is Verdict.VIOLATED
 
 
 COPY = 'failed to copy snapshot: error="i/o timeout"'

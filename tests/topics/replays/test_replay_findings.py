@@ -6,6 +6,7 @@ from itertools import permutations
 
 import msgspec
 import pytest
+from tests.support.baselines import read_empty_baseline
 from tests.support.paths import ROOT
 
 import spanproof
@@ -87,24 +88,29 @@ def write_baseline(folder, *records, **fields):
     return str(path)
 
 
-@pytest.mark.integration
-def test_a_baseline_with_the_former_key_knows_the_races_that_it_stood_for(tmp_path):
-    first, second = (make_record(BY_HARM[1], key=key, former_key="old") for key in "ab")
-    other = make_record(BY_HARM[1], key="c", former_key="other")
-    old = write_baseline(tmp_path, make_record(BY_HARM[1], key="old"))
-    report = check(tmp_path, first, second, other, baseline=old)
-    assert [one.key.split()[-1] for one in report.findings] == ["c"]
-    report = check(tmp_path, first, second, baseline=write_baseline(tmp_path, first))
-    assert [one.key.split()[-1] for one in report.findings] == ["b"]
+def add_former_key(record, former_key):
+    """Return its JSON as earlier releases stored it."""
+    content = json.loads(encode_record(record))
+    content["proof"] |= {"former_key": former_key, "revision": 2}
+    return json.dumps(content)
 
 
-@pytest.mark.parametrize(("former_key", "verdict"), [("old", "passed"), ("", "failed")])
-def test_a_race_that_a_worse_one_hid_does_not_fail_an_old_baseline(tmp_path, former_key, verdict):
-    worse = make_record(BY_HARM[0], key="old")
-    hidden = make_record(BY_HARM[4], key="new", former_key=former_key)
-    old = write_baseline(tmp_path, worse, revisions={})
-    report = check(tmp_path, worse, hidden, baseline=old, fail_on="bug")
-    assert ([one.code for one in report.findings], report.verdict.word) == ([BY_HARM[4]], verdict)
+def test_the_entry_of_one_race_hides_no_other(tmp_path):
+    records = [make_record(BY_HARM[1], key="old")]
+    records += (add_former_key(make_record(BY_HARM[1], key=key), "old") for key in "ab")
+    for known, others in zip(records, (["a", "b"], ["b", "old"], ["a", "old"]), strict=True):
+        report = check(tmp_path, *records, baseline=write_baseline(tmp_path, known))
+        assert sorted(one.key.split()[-1] for one in report.findings) == others
+        assert report.verdict.word == "failed"
+
+
+@pytest.mark.parametrize(("revision", "verdict"), [(1, "failed"), (2, "failed"), (3, "passed")])
+def test_a_baseline_of_the_release_excuses_only_the_races_that_it_missed(
+    tmp_path, revision, verdict
+):
+    baseline = write_baseline(tmp_path, Record(tried=(1, 1, 1)), **read_empty_baseline())
+    report = check(tmp_path, make_record(BY_HARM[1], revision=revision), baseline=baseline)
+    assert (len(report.findings), report.verdict.word) == (1, verdict)
 
 
 def test_a_finding_has_the_lines_of_helpers_and_json_has_all_steps(tmp_path):

@@ -4,7 +4,10 @@ import pytest
 from tests.support.field_worlds import MS
 from tests.support.rule_scenes import API, NODE, Scene
 
+import spanproof
+
 CODE = "pattern.blocked_server"
+BOOKS = "SELECT title FROM book"
 
 
 def name_signs(scene):
@@ -18,7 +21,7 @@ def hold_queries(n=3, length=700, resumes_ms=2, moves_ms=0, n_quick=0, n_against
         start = 3000 * nth
         login = scene.serve(start + 10, length + moves_ms, "/login")
         books = scene.serve(start, length + 300, "/books")
-        scene.query(books, start + 1, length + 9 + (resumes_ms if nth < n else 200), "SELECT 1")
+        scene.query(books, start + 1, length + 9 + (resumes_ms if nth < n else 200), BOOKS)
         if extra:
             extra(scene, login, start)
     for nth in range(n_quick):
@@ -51,6 +54,15 @@ def test_a_request_holds_if_it_moves_first_and_the_others_calls_then_end(options
     assert by_times == (["GET /login"] if is_found else [])
 
 
+@pytest.mark.parametrize(("n_fast", "cause"), [(5, CODE), (4, "")])
+def test_a_hold_explains_a_slow_query_only_if_half_of_its_runs_are_fast(n_fast, cause):
+    scene = hold_queries(n=5)
+    for start in range(50_000, 50_000 + 100 * n_fast, 100):
+        scene.query(scene.serve(start, 5, "/books"), start + 1, 2, BOOKS)
+    findings = spanproof.check(scene.table, only="pattern").findings
+    assert [one.explained_by for one in findings if one.code == "pattern.slow_query"] == [cause]
+
+
 def test_a_hold_names_those_that_wait_and_costs_their_time():
     finding = hold_queries().find()
     assert finding.message == (
@@ -58,7 +70,6 @@ def test_a_hold_names_those_that_wait_and_costs_their_time():
         "2.1 s in all"
     )
     assert finding.details[0].endswith("up to 700 ms. Those that wait belong to GET /books.")
-    assert finding.impact.revision == 1
 
 
 def hold_arrivals(n=3, length=700, starts_ms=1, lost_ms=600, *, has_steps=False, other=None):
@@ -130,7 +141,7 @@ def test_a_route_blocks_if_quick_requests_of_another_last_through_it(options, is
 def test_a_loss_that_no_client_measured_is_an_estimate():
     finding = freeze().find()
     assert finding.message.endswith("3 requests wait for it, and lose about 1.5 s in all")
-    assert (finding.impact.cost_ns, finding.impact.revision) == (1500 * MS, 2)
+    assert finding.impact.cost_ns == 1500 * MS
 
 
 def burst(n=3, gaps=(100,), length=5, n_late=None, late_path="/ping", apart_ms=0, n_served=0):

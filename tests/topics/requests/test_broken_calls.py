@@ -45,16 +45,7 @@ def test_the_error_begins_at_the_call(protocol, status, harm):
         add_call(scene, scene.serve(start, 200, status=status), protocol, start=start)
     (finding,) = check(scene)
     assert finding.message.endswith("Connection refused")
-    assert (finding.spans[0].name, finding.harm, finding.impact.revision) == ("call", harm, 4)
-
-
-@pytest.mark.integration
-def test_a_finding_that_a_status_shows_too_keeps_its_revision():
-    scene = Scene("")
-    calls = [add_call(scene, scene.serve(at, 200), HTTP, start=at) for at in (0, 1000, 2000)]
-    calls[1].error = "Connection refused"
-    (finding,) = check(scene)
-    assert finding.impact.revision == 1
+    assert (finding.spans[0].name, finding.harm) == ("call", harm)
 
 
 @pytest.mark.parametrize(
@@ -154,13 +145,13 @@ def test_a_retry_that_succeeds_is_minor():
 
 
 @pytest.mark.parametrize("code", ["pattern.retry_storm", "pattern.many_attempts"])
-@pytest.mark.parametrize(("error", "revision"), [(None, 2), ("refused", 1)])
-def test_older_baselines_excuse_the_retries_of_such_calls(code, error, revision):
+@pytest.mark.parametrize("error", [None, "refused"])
+def test_the_retries_of_such_calls_are_found(code, error):
     scene = Scene(code)
     request = scene.serve(0, 300)
     for start in range(0, 200, 10):
         add_call(scene, request, HTTP, start=start, length=9).error = error
-    assert scene.find().impact.revision == revision
+    assert scene.find().code == code
 
 
 @pytest.mark.integration
@@ -169,8 +160,8 @@ def test_such_a_timeout_abandons_work_and_says_nothing_of_the_clocks():
     for start in (0, 5000, 10_000):
         call = add_call(scene, scene.serve(start, 200), HTTP, start=start, error=("Timeout", ""))
         scene.serve(start + 1, 900, "/b", on=host("api"), parent=call)
-    found = {one.code: one.impact.revision for one in spanproof.check(scene.table).findings}
-    assert found == {"pattern.abandoned_work": 2, "status.origin": 4}
+    found = {one.code for one in spanproof.check(scene.table).findings}
+    assert found == {"pattern.abandoned_work", "status.origin"}
     assert differences(scene.table, 3) == []
 
 

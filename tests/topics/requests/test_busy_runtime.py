@@ -61,7 +61,7 @@ def test_the_place_is_the_innermost_span_that_is_busy_for_that_time():
         parent = timed(scene.add(WEB, name, INTERNAL, 0, busy_ms, parent, at_line(line)), busy_ms)
     finding = scene.find()
     assert finding.message.endswith("blocks a thread of the async runtime for 400 ms, in resize")
-    assert (str(finding.source), finding.impact.revision) == ("views.py:2", 3)
+    assert str(finding.source) == "views.py:2"
     assert "spawn_blocking" in finding.advice
     assert len(finding.details) == 1
 

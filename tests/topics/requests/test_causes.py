@@ -430,27 +430,24 @@ def test_an_error_whose_request_is_missing_is_never_rare():
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("n", "n_healthy", "message", "harm", "revision"),
+    ("n", "n_healthy", "message", "harm"),
     [
-        (10, 0, "bad template", Harm.HYGIENE, 2),
-        (9, 0, "bad template", Harm.MINOR, 1),
-        (10, 2, "bad template", Harm.HYGIENE, 2),
-        (10, 3, "bad template", Harm.MINOR, 1),
-        (10, 0, "not found", Harm.MINOR, 1),
-        (10, 0, "cancelled", Harm.MINOR, 1),
-        (10, 0, "cancelled by a timeout", Harm.HYGIENE, 2),
+        (10, 0, "bad template", Harm.HYGIENE),
+        (9, 0, "bad template", Harm.MINOR),
+        (10, 2, "bad template", Harm.HYGIENE),
+        (10, 3, "bad template", Harm.MINOR),
+        (10, 0, "not found", Harm.MINOR),
+        (10, 0, "cancelled", Harm.MINOR),
+        (10, 0, "cancelled by a timeout", Harm.HYGIENE),
     ],
 )
-def test_an_error_that_nearly_every_request_hides_is_not_minor(
-    n, n_healthy, message, harm, revision
-):
+def test_an_error_that_nearly_every_request_hides_is_not_minor(n, n_healthy, message, harm):
     world = Errors()
     for nth in range(n + n_healthy):
         request = world.serve(status=200)
         if not 0 < nth <= n_healthy:
             world.add(WEB, "render", INTERNAL, world.now, 5, request, error=message)
-    impact = world.finding.impact
-    assert (impact.harm, impact.revision) == (harm, revision)
+    assert world.finding.impact.harm == harm
 
 
 @pytest.mark.parametrize(
@@ -470,7 +467,7 @@ def test_ten_calls_that_end_without_a_status_after_one_time_are_timeouts(
         call = world.call(None, status=200)
         call.library, call.end = library, call.start + length * 10**6
     findings = world.list_findings()
-    assert [finding.impact.revision for finding in findings] == ([2] if is_found else [])
+    assert len(findings) == is_found
     assert all(name_timeout("web", "GET", "cart") in each.operations for each in findings)
 
 

@@ -107,14 +107,17 @@ def test_the_callees_errors_in_calls_that_were_given_up_are_no_second_finding():
     assert (len(finding.series), finding.rate[:2]) == (2, (40, 40))
 
 
-@pytest.mark.parametrize(("n_slow", "revisions"), [(4, []), (8, [2]), (30, [1])])
-def test_a_query_that_is_slow_for_a_while(n_slow, revisions):
+@pytest.mark.parametrize(
+    ("n_slow", "are_occasional"), [(4, []), (8, [True]), (25, [True]), (26, [False])]
+)
+def test_a_query_that_is_slow_for_a_while(n_slow, are_occasional):
     world = Script()
     for nth in range(50):
         length = 900 if nth < n_slow else 2
         entry = world.add(API, "GET", SERVER, 1000 * nth, length + 1, None, serves("/rate"))
         world.add(API, "SELECT", CLIENT, 1000 * nth, length, entry, QUERY)
-    assert [one.impact.revision for one in world.findings("pattern.slow_query")] == revisions
+    found = world.findings("pattern.slow_query")
+    assert [one.impact.is_occasional for one in found] == are_occasional
 
 
 @pytest.mark.parametrize(("length", "harm"), [(1, Harm.MINOR), (50, Harm.TIME_LOST)])
@@ -138,8 +141,8 @@ def test_a_timeout_that_leaves_no_error(spread, usual_status, is_found):
         world.add(WEB, "GET", CLIENT, 2000 * nth, length, entry, asks("ads/x", status))
     assert differences(world.table, 3) == []
     found = spanproof.check(world.table).findings
-    expected = ("web hits a timeout after 300 ms in GET ads/x", 2)
-    assert [(one.brief, one.impact.revision) for one in found] == [expected] * is_found
+    expected = "web hits a timeout after 300 ms in GET ads/x"
+    assert [one.brief for one in found] == [expected] * is_found
 
 
 def test_an_error_in_the_traces_does_not_hide_the_failed_requests():
@@ -269,15 +272,14 @@ def mails(shape, consumer_of, lag=3, seed=0, queue="mails"):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(("queue", "revision"), [("mails", 2), ("survey.responses", 3)])
+@pytest.mark.parametrize("queue", ["mails", "survey.responses"])
 @pytest.mark.parametrize("shape", SHAPES)
-def test_a_consumer_that_stops_is_named(shape, queue, revision):
+def test_a_consumer_that_stops_is_named(shape, queue):
     world = mails(shape, lambda nth: nth < 20 and MAILER, queue=queue)
     assert differences(world.table, 3, only="pattern") == []
     (finding,) = world.findings("pattern")
     assert (finding.code, finding.evidence["messages"]) == ("pattern.backlog", 40)
     assert finding.message.startswith(f"mailer stopped processing {queue} at ")
-    assert finding.impact.revision == revision
     dead = mails(shape, lambda _nth: None, seed=1, queue=queue)
     assert why(mails(shape, lambda _nth: MAILER, queue=queue), dead).service == "mailer"
     assert f"no span processes the 60 messages to {queue}" in render(spanproof.check(dead.table))
@@ -422,9 +424,9 @@ def early_child():
 @pytest.mark.parametrize(
     "world", [early_child(), fallbacks(bool), mails("parent", lambda n: n < 20 and MAILER)]
 )
-def test_what_a_release_did_not_find_fails_no_older_baseline(world, tmp_path):
+def test_what_the_release_found_fails_a_baseline_of_any_age(world, tmp_path):
     known, written = tmp_path / "known.json", json.loads(baseline_of([])[0])
-    for revisions, status in ((written["revisions"], 1), ({}, 0)):
+    for revisions in (written["revisions"], {}):
         known.write_text(json.dumps(written | {"revisions": revisions}))
         report = spanproof.check(world.table, baseline=known, fail_on="note")
-        assert report.verdict.exit_status == status
+        assert report.verdict.exit_status == 1

@@ -57,7 +57,7 @@ def test_a_panic_is_a_crash_of_its_route():
     assert finding.message == (
         "web · GET /a crashed without a response (2 times): index out of range"
     )
-    assert (finding.harm, finding.impact.revision) == (Harm.FAILURE, 3)
+    assert finding.harm is Harm.FAILURE
     assert "panic" in finding.advice
 
 
@@ -195,7 +195,7 @@ def test_work_that_is_always_cancelled_fails_while_its_requests_succeed():
     for nth in range(5):
         sign_up(scene, nth, 30, 1)
     (finding,) = check(scene.table)
-    assert (finding.harm, finding.impact.revision) == (Harm.FAILURE, 3)
+    assert finding.harm is Harm.FAILURE
     assert "context.WithoutCancel" in finding.advice
     first_line = str(spanproof.check(scene.table)).partition("\n")[0]
     assert "background tasks fail in calls to mail, in 5 of 5 requests" in first_line

@@ -106,7 +106,7 @@ def test_lower_keeps_the_collation_of_its_column_only_in_postgresql(system, kept
     existing = index("lower(slug)", details=(Key(collation),))
     table = make_table(existing, collations={"slug": "c"})
     flaws = find_flaws("SELECT * FROM post WHERE lower(slug) = ?", table, system=system)
-    assert [flaw.revision for flaw in flaws] == ([] if collation == kept else [3])
+    assert len(flaws) == (collation != kept)
 
 
 def test_sqlite_s_rowid_serves_any_collation():
@@ -217,19 +217,19 @@ def test_the_index_of_a_join_may_have_the_collation_of_either_column():
 
 
 @pytest.mark.parametrize(
-    ("clause", "existing", "revision"),
+    ("clause", "existing"),
     [
-        ("WHERE slug = ?", index("title"), 1),
-        ("ORDER BY slug LIMIT 5", index("title"), 1),
-        ("WHERE slug > ?", HASH, 2),
-        ("WHERE slug = ? COLLATE NOCASE", index("title"), 2),
-        ("ORDER BY slug COLLATE NOCASE LIMIT 5", index("title"), 2),
-        ("ORDER BY slug NULLS FIRST LIMIT 5", index("slug"), 2),
+        ("WHERE slug = ?", index("title")),
+        ("ORDER BY slug LIMIT 5", index("title")),
+        ("WHERE slug > ?", HASH),
+        ("WHERE slug = ? COLLATE NOCASE", index("title")),
+        ("ORDER BY slug COLLATE NOCASE LIMIT 5", index("title")),
+        ("ORDER BY slug NULLS FIRST LIMIT 5", index("slug")),
     ],
 )
-def test_what_needs_methods_or_collations_fails_no_older_baseline(clause, existing, revision):
+def test_an_index_of_another_column_method_or_order_does_not_serve(clause, existing):
     [flaw] = find_flaws(f"SELECT * FROM post {clause}", make_table(existing))
-    assert flaw.revision == revision
+    assert flaw.facts["column"] == "slug"
 
 
 MONTHS, STATES = partition(BY_RANGE, "made"), partition(BY_LIST, "status")
@@ -286,10 +286,10 @@ def test_an_or_skips_partitions_only_by_one_level(clause, revisions):
     assert {flaw.facts["column"]: flaw.revision for flaw in flaws} == revisions
 
 
-def test_a_join_from_a_partition_fails_no_older_baseline():
+def test_a_join_from_a_partition_needs_an_index():
     person = make_table(name="person", partitionings=(MONTHS,))
     [flaw] = find_flaws(f"{JOINED} WHERE person.made > ?", make_table(), person)
-    assert (flaw.facts["column"], flaw.revision) == ("person_id", 3)
+    assert flaw.facts["column"] == "person_id"
 
 
 PRIMARY = index("id", is_unique=True, is_primary=True)
@@ -317,7 +317,7 @@ MADE_AGAINST_SLUG = index("made slug", details=(Key(order="DESC"), Key()))
 def test_mysql_takes_only_a_whole_order_from_an_index(clause, existing, is_served):
     statement, table = f"SELECT * FROM post {clause} LIMIT 5", make_table(existing, PRIMARY)
     flaws = find_flaws(statement, table, system="mysql")
-    assert [flaw.revision for flaw in flaws] == ([] if is_served else [3])
+    assert len(flaws) == (not is_served)
     assert not find_flaws(statement, table, system="postgresql")
 
 

@@ -115,12 +115,12 @@ def test_a_message_is_early_after_a_write_or_a_delayed_save(steps, is_found):
 
 
 @pytest.mark.parametrize(("code", "step"), [(CALL, "call"), (SEND, "send")])
-def test_an_older_baseline_excuses_only_an_inferred_transaction(code, step):
-    assert play(code, f"query( W ) {step} commit").find().impact.revision == 2
+def test_only_a_write_that_joins_an_orms_transaction_is_newer_than_the_release(code, step):
+    assert play(code, f"query( W ) {step} commit").find().impact.revision == 1
     assert play(code, f"BEGIN W {step} COMMIT").find().impact.revision == 1
     assert play(code, f"acquire W {step} commit").find().impact.revision == 3
     assert play(code, f"acquire W {step} commit( W )").find().impact.revision == 3
-    assert play(code, f"acquire W query( W ) {step} commit").find().impact.revision == 2
+    assert play(code, f"acquire W query( W ) {step} commit").find().impact.revision == 1
 
 
 def test_advice_names_spring_only_if_the_request_shows_it():

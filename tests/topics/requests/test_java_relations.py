@@ -180,9 +180,9 @@ def test_only_the_eager_loads_of_a_tests_own_code_count(query, is_test_code, tes
     assert [one.evidence["tests"] for one in found] == [[test]] * is_found
 
 
-def test_an_older_baseline_excuses_a_loop_that_only_the_extension_shows():
+def test_the_release_found_the_loops_of_tests_and_of_requests():
     (direct,), (served,) = run(*[load()] * 40, test="ListsTest#counts"), run(*[load()] * 40)
-    assert direct.impact.revision == 5 > served.impact.revision
+    assert direct.impact.revision == served.impact.revision == 1
 
 
 def pay(spans, route, start, caller):
@@ -204,7 +204,6 @@ def test_routes_that_share_a_call_in_a_transaction_each_get_their_own_line(calle
     (found,) = spans.findings("pattern.call_in_transaction")
     labels = {line: f"in the transaction of GET {route}" for route, line in callers.items()}
     assert {k: v for k, v in list_labels(found).items() if v} == (labels if len(labels) > 1 else {})
-    assert found.impact.revision == 2
 
 
 def empty_pool(spans, start, holder, victim):

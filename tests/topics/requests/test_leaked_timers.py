@@ -54,7 +54,7 @@ def test_a_timer_is_named_with_the_request_that_started_it():
         "72 runs of web · sweep join the trace of GET /start, which had ended before they began"
     )
     assert finding.details == ("One trace has grown for 2 d 23 h.",)
-    assert (finding.harm, finding.impact.revision) == (Harm.BROKEN_TRACE, 3)
+    assert finding.harm is Harm.BROKEN_TRACE
 
 
 @pytest.mark.integration

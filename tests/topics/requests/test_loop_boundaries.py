@@ -6,7 +6,7 @@ import pytest
 from tests.support.field_worlds import CLIENT, CONSUMER, INTERNAL, PRODUCER, SERVER, host
 from tests.support.request_worlds import Script, asks, recording_of, thresholds
 
-from spanproof.topics.requests.n_plus_one.series import find_revisions, find_series
+from spanproof.topics.requests.n_plus_one.series import find_series
 
 WEB, API = host("web"), host("api")
 LOOKUP = {"db.query.text": "SELECT a FROM t WHERE id = ?"}
@@ -33,15 +33,6 @@ def repeat(attributes, n=12, *, length=1, step=None, name="call", kind=CLIENT, r
 
 def at_once(attributes, n):
     return repeat(attributes, n, length=5, step=0)
-
-
-def list_revisions(world, **limits):
-    """Return for each series the first revision of the rule that finds it."""
-    recording = recording_of(world, thresholds(**limits))
-    series, keys = find_series(recording)
-    if not len(series):
-        return []
-    return find_revisions(recording.requests, series, keys, recording.thresholds).tolist()
 
 
 def has_loop(world, **limits):
@@ -212,37 +203,36 @@ def test_a_pause_is_none_if_the_request_makes_another_call_in_it(
 
 
 @pytest.mark.parametrize(
-    ("world", "revision"),
+    "world",
     [
-        pytest.param(repeat(LOOKUP, 30), 1, id="30 fast calls"),
-        pytest.param(repeat(ITEM, 5, length=10), 1, id="five slow calls"),
-        pytest.param(repeat(LOOKUP, 29), 2, id="fewer fast calls"),
-        pytest.param(at_once(LOOKUP, 30), 2, id="queries at once"),
-        pytest.param(repeat({"db.statement": "SELECT a FROM t WHERE b IN (?)"}, 30), 2, id="list"),
-        pytest.param(repeat({"db.statement": "INSERT INTO t VALUES (?), (?)"}), 3, id="two rows"),
+        pytest.param(repeat(LOOKUP, 30), id="30 fast calls"),
+        pytest.param(repeat(ITEM, 5, length=10), id="five slow calls"),
+        pytest.param(repeat(LOOKUP, 29), id="fewer fast calls"),
+        pytest.param(at_once(LOOKUP, 30), id="queries at once"),
+        pytest.param(repeat({"db.statement": "SELECT a FROM t WHERE b IN (?)"}, 30), id="list"),
+        pytest.param(repeat({"db.statement": "INSERT INTO t VALUES (?), (?)"}), id="two rows"),
         pytest.param(
             repeat({"db.statement": "INSERT INTO t VALUES (?)", "db.operation.batch.size": 2}),
-            3,
             id="batches of two",
         ),
-        pytest.param(at_once(ITEM, 24), 4, id="HTTP calls at once"),
-        pytest.param(repeat(REDIS, length=10, name="GetDriver"), 4, id="no statement"),
-        pytest.param(repeat({}, length=10, kind=INTERNAL), 4, id="no calls"),
+        pytest.param(at_once(ITEM, 24), id="HTTP calls at once"),
+        pytest.param(repeat(REDIS, length=10, name="GetDriver"), id="no statement"),
+        pytest.param(repeat({}, length=10, kind=INTERNAL), id="no calls"),
     ],
 )
-def test_a_series_fails_no_baseline_of_a_revision_that_could_not_find_it(world, revision):
-    assert list_revisions(world) == [revision]
+def test_each_kind_of_loop_is_one_series(world):
+    assert len(find_series(recording_of(world, thresholds()))[0]) == 1
 
 
-@pytest.mark.parametrize(("n_prepared", "revision"), [(1, 4), (12, 2)])
-def test_older_revisions_saw_a_statement_only_as_often_as_it_was_prepared(n_prepared, revision):
+@pytest.mark.parametrize("n_prepared", [1, 12])
+def test_a_statement_counts_as_often_as_it_is_executed(n_prepared):
     world, mysql = Script(), {"db.system": "mysql"}
     entry = world.add(WEB, "GET /", SERVER, 0, 24)
     for nth in range(12):
         if nth < n_prepared:
             prepared = world.add(WEB, "PDO::prepare", CLIENT, 2 * nth, 1, entry, mysql | LOOKUP)
         world.add(WEB, "PDOStatement::execute", CLIENT, 2 * nth + 1, 1, entry, mysql, link=prepared)
-    assert list_revisions(world) == [revision]
+    assert find_series(recording_of(world, thresholds()))[0].sizes.tolist() == [12]
 
 
 def work(attributes=None, n=12, **options):

@@ -12,6 +12,7 @@ from tests.support.rule_scenes import WEB, Scene, at_line
 from tests.support.spelled import Spelled
 
 import spanproof
+from spanproof.topics.requests.lost.followers import ROOTS_MAX
 
 GO, JAVA, RUST = (
     Machine("web", {"telemetry.sdk.language": name}) for name in ("go", "java", "rust")
@@ -59,10 +60,17 @@ def test_a_task_that_starts_just_after_its_request_is_lost(n, options, n_lost):
     assert [one.evidence["roots"] for one in found] == ([n_lost] if n_lost else [])
 
 
-def test_only_what_the_first_revision_missed_is_of_the_second():
+def test_a_task_is_the_same_finding_inside_its_request_and_after_it():
     inside, after = (spawn(arrivals(), after_ms).find() for after_ms in (-2, 3))
-    assert (inside.impact.revision, after.impact.revision) == (1, 2)
+    assert (inside.impact.revision, after.impact.revision) == (1, 1)
     assert inside.identity == after.identity
+
+
+@pytest.mark.parametrize(("n_roots", "revision"), [(ROOTS_MAX - 1, 1), (ROOTS_MAX, 3)])
+def test_only_a_crowd_of_tasks_after_a_request_is_newer_than_the_release(n_roots, revision):
+    scene = spawn(arrivals())
+    add_roots(scene, [start + 8 for start in arrivals() for _ in range(n_roots - 1)])
+    assert scene.find().impact.revision == revision
 
 
 def test_a_task_of_two_routes_is_one_finding_that_names_both():

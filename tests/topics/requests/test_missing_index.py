@@ -53,11 +53,9 @@ def as_version_1(catalog):
 
 def compare(statement, read_catalog, scans, execute):
     """There is a finding exactly if the plan scans or sorts, and its index ends both."""
-    found = find(statement, catalog := read_catalog())
+    found = find(statement, read_catalog())
     assert bool(found) == scans(statement)
-    earlier = {one.evidence["column"] for one in find(statement, as_version_1(catalog))}
     for finding in found:
-        assert finding.impact.revision == (1 if finding.evidence["column"] in earlier else 2)
         execute(finding.evidence["sql"])
     assert not scans(statement)
     assert not find(statement, read_catalog())

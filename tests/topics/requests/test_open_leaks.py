@@ -59,10 +59,10 @@ def test_a_parent_that_came_in_a_header_has_not_leaked(flags, is_found):
     assert bool(world.findings("propagation.leaked")) == is_found
 
 
-def test_the_leak_is_of_the_second_revision_and_has_the_advice_for_tracing():
+def test_the_leak_has_the_advice_for_tracing():
     finding = join(busy_ms=(1, 48)).find()
     assert finding.message.endswith("web · build, which belongs to another request")
-    assert (finding.evidence["how"], finding.impact.revision) == ("open", 2)
+    assert finding.evidence["how"] == "open"
     assert "span.enter() across .await" in finding.advice
 
 

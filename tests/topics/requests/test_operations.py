@@ -45,8 +45,7 @@ def test_the_less_an_operation_says_the_more_often_it_must_repeat(name, kind, at
     assert list_calls(repeat(name, least - 1, kind, attributes)) == []
     world = repeat(name, least, kind, attributes)
     (found,) = world.findings("pattern.n_plus_one")
-    revision = 5 if "db.statement" in attributes else 4  # such a span counts as a query
-    assert (found.evidence["cost_ns"], found.impact.revision) == (least * 10 * MS, revision)
+    assert found.evidence["cost_ns"] == least * 10 * MS
     assert differences(world.table, 2) == []
 
 
@@ -116,5 +115,5 @@ def test_without_kinds_the_callee_tells_whether_calls_are_alike(callee, n_loops)
 def test_dozens_of_http_calls_at_once_are_a_loop(url, n, is_loop):
     world = repeat("GET", n, CLIENT, {"http.method": "GET", "http.url": f"http://{url}"}, step=0)
     found = world.findings("pattern.n_plus_one")
-    assert [(one.evidence["calls"], one.impact.revision) for one in found] == [(n, 4)] * is_loop
+    assert [one.evidence["calls"] for one in found] == [n] * is_loop
     assert not any("same time" in one.advice for one in found)

@@ -12,7 +12,6 @@ from tests.support.parts import check_in_parts
 from tests.support.request_worlds import Script
 
 import spanproof
-from spanproof import Verdict
 from spanproof.report import json_report, sarif
 from spanproof.report.known import baseline_of, known, list_entries
 from spanproof.serve.faults.decisions import Decided
@@ -155,14 +154,11 @@ def test_a_result_is_not_kept_across_a_write_to_its_table():
 
 
 @pytest.mark.parametrize("n_rows", [2, 3, 4])
-def test_inserts_of_a_few_rows_are_a_loop_that_fails_no_older_baseline(n_rows, tmp_path):
-    older = json.loads(baseline_of([])[0]) | {"revisions": {LOOP: 2}}
-    (path := tmp_path / "known.json").write_text(json.dumps(older))
+def test_inserts_of_a_few_rows_are_a_loop(n_rows):
     rows = send("INSERT INTO t VALUES " + ", ".join(["(?, ?)"] * n_rows))
     batch = send("INSERT INTO t VALUES (?, ?)", **{"db.operation.batch.size": n_rows})
     for call in (rows, batch):
-        report = check(("/a", [call] * 40), baseline=path, fail_on="bug")
-        assert (report.verdict, len(report.findings)) == (Verdict.HOLDS, n_rows < 4)
+        assert len(check(("/a", [call] * 40)).findings) == (n_rows < 4)
 
 
 def test_the_line_has_the_greatest_sum_of_cost_also_in_parts():

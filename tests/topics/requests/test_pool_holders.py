@@ -45,7 +45,7 @@ def test_the_error_may_be_wrapped_and_is_then_an_effect(failure, is_found):
     scene = starve(**failure)
     scene.play("BEGIN pause COMMIT", path="/holder")
     (finding,) = list_shown(scene)
-    assert (finding.code == CODE, finding.impact.revision) == (is_found, 1 + is_found)
+    assert (finding.code == CODE, finding.impact.revision) == (is_found, 1)
 
 
 def test_without_holders_the_advice_is_to_record_them():
@@ -227,8 +227,7 @@ def share(seed, how):
 @pytest.mark.parametrize("how", ["one connection", "steady pause", "random pause"])
 def test_queries_that_never_overlap_share_a_connection_unless_they_are_paced(how):
     slots = [one for one in share(1, how).find_all() if one.evidence["how"] == "slot"]
-    found = [(one.evidence["servers"], one.impact.revision) for one in slots]
-    assert found == [(1, 3)] * (how == "one connection")
+    assert [one.evidence["servers"] for one in slots] == [1] * (how == "one connection")
 
 
 @pytest.mark.extended

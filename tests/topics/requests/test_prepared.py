@@ -98,7 +98,7 @@ def test_links_tell_statements_apart_that_were_prepared_before_the_loop():
     for prepared in [page.call("PDO::prepare", 1, text) for text in (A, B)] * 10:
         page.call("PDOStatement::execute", 1, link=prepared)
     (found,) = page.findings("pattern")
-    assert {(one.evidence["call"], one.impact.revision) for one in found.series} == {(A, 4), (B, 4)}
+    assert {one.evidence["call"] for one in found.series} == {A, B}
     assert differences(page.table, 3) == []
 
 

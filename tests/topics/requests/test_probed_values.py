@@ -6,7 +6,7 @@ from tests.support.request_worlds import Script, recording_of, thresholds
 
 from spanproof.probe.placeholders import describe_placeholders
 from spanproof.probe.statements import hash_values, read_statement
-from spanproof.topics.requests.n_plus_one.series import find_revisions, find_series
+from spanproof.topics.requests.n_plus_one.series import find_series
 
 WEB = host("web")
 LATEST = 'SELECT a FROM t WHERE ("t"."owner" = $1 AND 1=1) ORDER BY id DESC LIMIT $2 OFFSET $3'
@@ -35,17 +35,14 @@ def query(statement, values, **more):
     }
 
 
-def list_revisions(queries, step=1, **limits):
-    """For each series that is found. Each query takes 1 ms."""
+def count_loops(queries, step=1, **limits):
+    """Each query takes 1 ms."""
     world = Script()
     entry = world.add(WEB, "GET /", SERVER, 0, 100)
     for nth, attributes in enumerate(queries):
         world.add(WEB, "SELECT", CLIENT, nth * step, 1, entry, attributes)
     recording = recording_of(world, thresholds(**limits))
-    series, keys = find_series(recording)
-    if not len(series):
-        return []
-    return find_revisions(recording.requests, series, keys, recording.thresholds).tolist()
+    return len(find_series(recording)[0])
 
 
 @pytest.mark.integration
@@ -63,45 +60,43 @@ def list_revisions(queries, step=1, **limits):
 )
 def test_a_page_varies_only_its_offset_or_bound(statement, fill):
     def judge(choose):
-        return list_revisions(query(statement, fill(*choose(n))) for n in range(20))
+        return count_loops(query(statement, fill(*choose(n))) for n in range(20))
 
-    assert judge(lambda n: (7, n)) == []
-    assert judge(lambda n: (n % 4, n // 4)) == []  # four lists take turns
-    assert judge(lambda n: (n % 5, n // 5)) == [5]
-    assert judge(lambda n: (n, n)) == [5]
-    assert judge(lambda n: (n, 0)) == [5]
-    assert judge(lambda n: (n % 2, 0)) == [5]  # the items share their parents
-    assert judge(lambda _: (7, 0)) == []  # each round handles the first rows that are left
+    assert judge(lambda n: (7, n)) == 0
+    assert judge(lambda n: (n % 4, n // 4)) == 0  # four lists take turns
+    assert judge(lambda n: (n % 5, n // 5)) == 1
+    assert judge(lambda n: (n, n)) == 1
+    assert judge(lambda n: (n, 0)) == 1
+    assert judge(lambda n: (n % 2, 0)) == 1  # the items share their parents
+    assert judge(lambda _: (7, 0)) == 0  # each round handles the first rows that are left
 
 
 def test_pages_need_no_order_if_their_offset_moves():
-    assert list_revisions(query(UNORDERED, [7, n, 9]) for n in range(10)) == []
-    assert list_revisions(query(UNORDERED, [n, 0, 9]) for n in range(10)) == [2]
+    assert count_loops(query(UNORDERED, [7, n, 9]) for n in range(10)) == 0
+    assert count_loops(query(UNORDERED, [n, 0, 9]) for n in range(10)) == 1
 
 
-@pytest.mark.parametrize(
-    ("bound", "revisions"), [("(SELECT a FROM t WHERE id = $1)", []), ("$1", [2])]
-)
-def test_without_a_limit_only_a_cursor_is_a_page(bound, revisions):
+@pytest.mark.parametrize(("bound", "n_loops"), [("(SELECT a FROM t WHERE id = $1)", 0), ("$1", 1)])
+def test_without_a_limit_only_a_cursor_is_a_page(bound, n_loops):
     text = f"SELECT a FROM t WHERE a >= {bound} ORDER BY a OFFSET $2"
-    assert list_revisions(query(text, [n, 0]) for n in range(10)) == revisions
+    assert count_loops(query(text, [n, 0]) for n in range(10)) == n_loops
 
 
 def test_values_may_stand_in_the_text():
     text = "SELECT a FROM t WHERE o = {} ORDER BY id LIMIT 2 OFFSET {}"
-    assert list_revisions(query(text.format(n % 2, n // 2), []) for n in range(10)) == []
-    assert list_revisions(query(text.format(n // 2, n % 2), []) for n in range(10)) == [5]
+    assert count_loops(query(text.format(n % 2, n // 2), []) for n in range(10)) == 0
+    assert count_loops(query(text.format(n // 2, n % 2), []) for n in range(10)) == 1
 
 
-@pytest.mark.parametrize(("n_rows", "revisions"), [(1, [5]), (2, [])])
-def test_a_bound_for_single_rows_is_no_page(n_rows, revisions):
+@pytest.mark.parametrize(("n_rows", "n_loops"), [(1, 1), (2, 0)])
+def test_a_bound_for_single_rows_is_no_page(n_rows, n_loops):
     rows = {"db.response.returned_rows": n_rows}
-    assert list_revisions(query(RATE, [n, n_rows, 0], **rows) for n in range(10)) == revisions
+    assert count_loops(query(RATE, [n, n_rows, 0], **rows) for n in range(10)) == n_loops
 
 
 def test_hashes_that_do_not_fit_their_statement_are_ignored():
     hashes = ({"spanproof.query.placeholder_hashes": f"{n}"} for n in range(10))
-    assert list_revisions(query(LATEST, [1, 1, 0], **one) for one in hashes) == []
+    assert count_loops(query(LATEST, [1, 1, 0], **one) for one in hashes) == 0
 
 
 def look_up(values, line=lambda _n: 3, database=lambda _n: "shop", statement=LOOKUP):
@@ -113,46 +108,46 @@ def look_up(values, line=lambda _n: 3, database=lambda _n: "shop", statement=LOO
 
 
 @pytest.mark.parametrize(
-    ("queries", "revisions"),
+    ("queries", "n_loops"),
     [
-        (look_up(range(5)), [5]),
-        (look_up(range(4)), []),
-        (look_up(range(10)), [2]),
-        (look_up([1, 2, 3, 3, 3]), [5]),
-        (look_up([1, 2, 3, 3, 3, 3]), []),
-        (look_up(range(9), line=lambda n: 1 + n % 2), [5]),
-        (look_up(range(8), line=lambda n: 1 + n % 2), []),
-        (look_up(range(5), database=str), []),
-        (look_up(range(5), statement="SELECT sum(a) FROM t WHERE id > ?"), []),
-        ([query(LOOKUP, [n]) for n in range(5)], [5]),  # by a library
-        ([{"db.query.text": f"SELECT a FROM t WHERE id = {n}"} for n in range(5)], []),
+        (look_up(range(5)), 1),
+        (look_up(range(4)), 0),
+        (look_up(range(10)), 1),
+        (look_up([1, 2, 3, 3, 3]), 1),
+        (look_up([1, 2, 3, 3, 3, 3]), 0),
+        (look_up(range(9), line=lambda n: 1 + n % 2), 1),
+        (look_up(range(8), line=lambda n: 1 + n % 2), 0),
+        (look_up(range(5), database=str), 0),
+        (look_up(range(5), statement="SELECT sum(a) FROM t WHERE id > ?"), 0),
+        ([query(LOOKUP, [n]) for n in range(5)], 1),  # by a library
+        ([{"db.query.text": f"SELECT a FROM t WHERE id = {n}"} for n in range(5)], 0),
     ],
 )
-def test_five_queries_at_once_from_one_line_are_a_loop(queries, revisions):
-    assert list_revisions(queries, step=0) == revisions
+def test_five_queries_at_once_from_one_line_are_a_loop(queries, n_loops):
+    assert count_loops(queries, step=0) == n_loops
 
 
 def test_one_after_another_they_need_the_usual_number():
-    assert list_revisions(look_up(range(5))) == []
-    assert list_revisions(look_up(range(5)), n_plus_one_many=5) == [1]
+    assert count_loops(look_up(range(5))) == 0
+    assert count_loops(look_up(range(5)), n_plus_one_many=5) == 1
 
 
 @pytest.mark.parametrize("name", ["n_plus_one_many", "n_plus_one_calls"])
 def test_a_higher_threshold_also_holds_for_them(name):
-    assert list_revisions(look_up(range(6)), step=0, **{name: 7}) == []
-    assert list_revisions(look_up(range(7)), step=0, **{name: 7}) == [5]
+    assert count_loops(look_up(range(6)), step=0, **{name: 7}) == 0
+    assert count_loops(look_up(range(7)), step=0, **{name: 7}) == 1
 
 
 @pytest.mark.parametrize(
-    ("condition", "n_values", "revisions"),
+    ("condition", "n_values", "n_loops"),
     [
-        ("run = ? AND t.event_type", 10, [5]),
-        ("run = ? AND t.event_type", 9, [2]),
-        ("run = ? AND t.id", 10, []),
-        ("run = ? AND id IN (?, ?) AND status", 10, []),
-        ("status", 10, []),
+        ("run = ? AND t.event_type", 10, 1),
+        ("run = ? AND t.event_type", 9, 1),
+        ("run = ? AND t.id", 10, 0),
+        ("run = ? AND id IN (?, ?) AND status", 10, 0),
+        ("status", 10, 0),
     ],
 )
-def test_a_long_list_of_categories_beside_a_key_is_no_batch(condition, n_values, revisions):
+def test_a_long_list_of_categories_beside_a_key_is_no_batch(condition, n_values, n_loops):
     text = f"SELECT a FROM t WHERE {condition} IN ({', '.join('?' * n_values)})"
-    assert list_revisions(query(text, [n]) for n in range(10)) == revisions
+    assert count_loops(query(text, [n]) for n in range(10)) == n_loops

@@ -41,7 +41,7 @@ def test_a_slow_query_is_told_how_its_database_shows_a_plan(system, advice):
     finding = run_slowly(600, 700, about={"db.system.name": system}).find()
     assert finding.advice.partition(" PLAN")[0] == advice
     assert finding.message.startswith("a query takes up to 700 ms in web · GET /a")
-    assert (finding.impact.cost_ns, finding.impact.revision) == (1300 * MS, 1)
+    assert finding.impact.cost_ns == 1300 * MS
 
 
 def test_a_slow_call_is_no_slow_query():

@@ -233,8 +233,8 @@ def test_a_message_that_is_marked_as_delayed_waits_in_no_backlog(place, mark, is
     assert differences(world.table, 3, only="pattern") == []
 
 
-@pytest.mark.parametrize(("key", "is_newer"), [("kafka.offset", 1), ("messaging.kafka.offset", 0)])
-def test_what_only_a_newer_name_shows_has_a_later_revision(key, is_newer):
+@pytest.mark.parametrize("key", ["kafka.offset", "messaging.kafka.offset"])
+def test_either_name_of_an_offset_tells_messages_apart(key):
     world = Script()
     for nth in range(30):
         named = {"messaging.destination.partition.id": "0", key: nth}
@@ -244,10 +244,10 @@ def test_what_only_a_newer_name_shows_has_a_later_revision(key, is_newer):
         named = {"messaging.destination.partition.id": "1", key: 1}
         world.add(WORKER, "mail", CONSUMER, 20_000 + 2000 * nth, 50, None, named)
         world.add(WORKER, "bill", CONSUMER, 21_000 + 2000 * nth, 50, None, named, error="no")
-    assert {one.code: one.impact.revision for one in world.findings("pattern")} == {
-        "pattern.backlog": 3 if is_newer else 1,
-        "pattern.processed_twice": 3 if is_newer else 1,
-        "pattern.poison_message": 2 if is_newer else 1,
+    assert {one.code for one in world.findings("pattern")} == {
+        "pattern.backlog",
+        "pattern.processed_twice",
+        "pattern.poison_message",
     }
 
 

@@ -304,13 +304,13 @@ def test_a_mapping_promises_several_levels_together(tmp_path):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(("seen", "revision"), [(1, 2), (0, 1)])
+@pytest.mark.parametrize("seen", [1, 0])
 @pytest.mark.parametrize("level", ["read-your-writes", ""])
-def test_only_an_overwritten_own_write_is_new_to_a_baseline(level, seen, revision):
+def test_a_session_must_read_its_own_last_write(level, seen):
     same = {"who": "a"}
     spans = [write(0, 10, also=same), write(20, 30, 2, also=same), reads(40, 50, seen, also=same)]
     (finding,) = checked(traced(spans), [replace(REGISTER, level=level)]).findings
-    assert (finding.evidence["level"], finding.impact.revision) == ("read-your-writes", revision)
+    assert finding.evidence["level"] == "read-your-writes"
 
 
 # -- the mark, and keys

@@ -48,11 +48,6 @@ def is_passed_twice(race: Race, visits: tuple[Visit, Visit]) -> bool:
     )
 
 
-def is_passed_by_answers(race: Race) -> bool:
-    """Return whether the answers alone show it, which release 0.3.0 has required."""
-    return all(_passes_by_answer(race, name) for name in NAMES)
-
-
 def _has_idle_route(visits: tuple[Visit, Visit]) -> bool:
     first, second = visits
     return first.route != second.route and first.is_writer != second.is_writer

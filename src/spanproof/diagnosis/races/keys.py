@@ -1,12 +1,9 @@
 """The key of a race: its stale write without its line, which an edit moves.
 
-Races with one key are one finding. Baselines and mutes store it, so the key that release 0.3.0
-gave a race is stored beside it. Do not change what `identify_as_released` returns.
+Races with one key are one finding. Baselines and mutes store it, so it must not change.
 """
 
 from __future__ import annotations
-
-from collections.abc import Callable
 
 from spanproof.diagnosis.races.kinds import Cause, Kind
 from spanproof.diagnosis.races.lines import Lines
@@ -20,28 +17,23 @@ def identify(cause: Cause, route: str, lines: Lines) -> str:
 
     One lock ends the other races of a function on one table.
     """
-
-    def name_function(step: Step) -> str:
-        path, line, function = lines.locate(step)
-        return f"{shorten_path(path)} {'.'.join((*list_classes(path, line), function))}"
-
-    key = _make_key(cause, route, name_function)
+    key = _name_write(cause, route, lines)
     return f"INSERT {key}" if cause.kind is Kind.CHECK_THEN_INSERT else key
 
 
-def identify_as_released(cause: Cause, route: str) -> str:
-    """`cause` is that of `kinds.find_cause`, for the steps as they were recorded."""
-    return _make_key(cause, route, lambda step: f"{shorten_path(step.path)} {step.function}")
-
-
-def _make_key(cause: Cause, route: str, name_function: Callable[[Step], str]) -> str:
+def _name_write(cause: Cause, route: str, lines: Lines) -> str:
     """SQLAlchemy writes at any later flush, so there its place says less than what it writes."""
     write = cause.write
     table = "".join(write.tables[:1]) or cause.table
     if write.system == CACHE:  # a part of its key may be a user's name
         table = CACHE
     if write.orm != SQLALCHEMY:
-        return f"{table} in {name_function(write)}"
+        return f"{table} in {_name_function(write, lines)}"
     if cause.columns:
         return f"{table}.{cause.columns[0]}"
-    return f"{table} in {name_function(cause.read) if cause.read else route}"
+    return f"{table} in {_name_function(cause.read, lines) if cause.read else route}"
+
+
+def _name_function(step: Step, lines: Lines) -> str:
+    path, line, function = lines.locate(step)
+    return f"{shorten_path(path)} {'.'.join((*list_classes(path, line), function))}"

@@ -18,15 +18,13 @@ from spanproof.diagnosis.races.facts import (
 )
 from spanproof.diagnosis.races.fixes import advise, advise_briefly_on_save, plan_trial
 from spanproof.diagnosis.races.funnels import skip_wrappers
-from spanproof.diagnosis.races.guards import is_passed_by_answers
-from spanproof.diagnosis.races.keys import identify, identify_as_released
-from spanproof.diagnosis.races.kinds import Cause, Kind, add_loading, find_cause, list_cells
+from spanproof.diagnosis.races.keys import identify
+from spanproof.diagnosis.races.kinds import Cause, Kind, add_loading, list_cells
 from spanproof.diagnosis.races.lines import Lines, is_call_of_helper
 from spanproof.diagnosis.races.outcomes import list_outcomes, name_request, write_gist
 from spanproof.diagnosis.races.ranking import (
     drop_incidental,
     has_right_rows,
-    is_always_refused,
     is_session,
     rank,
 )
@@ -35,7 +33,7 @@ from spanproof.diagnosis.races.text import name_databases, shorten_path, summari
 from spanproof.findings import races
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
-from spanproof.findings.replays import Proof, Row
+from spanproof.findings.replays import REVISION, Proof, Row
 from spanproof.probe.races.indexes import Trial
 from spanproof.probe.races.model import (
     CACHE,
@@ -62,16 +60,12 @@ _NAME_MAX: Final = 120
 
 
 class _Diagnosis(NamedTuple):
-    """What is decided of a race before it is worded. `race` has only the changes to show.
-
-    `former_cause` is the one that release 0.3.0 found.
-    """
+    """What is decided of a race before it is worded. `race` has only the changes to show."""
 
     race: Race
     cause: Cause
     code: str
     lasting: Failure | None
-    former_cause: Cause
 
     @property
     def gist(self) -> str:
@@ -95,15 +89,12 @@ def write_proof(
     writer, partner = _put_writer_first(visits, cause)
     advice = advise(cause, shown, changed_elsewhere)
     lines = Lines(shown, cause)
-    key = identify(cause, writer.route, lines)
-    former = diagnosis.former_cause
-    former_key = identify_as_released(former, _put_writer_first(visits, former)[0].route)
     steps, n_hidden = choose_steps(shown, cause, _STEPS_MAX)
     all_steps = list_all_steps(shown, cause)[:_ALL_STEPS_MAX] if n_hidden else []
     places = [lines.locate(step) for step in (cause.read, cause.write) if step]
     return Proof(
         code=diagnosis.code,
-        key=key,
+        key=identify(cause, writer.route, lines),
         kind=cause.kind.value,
         message=_write_message(diagnosis, visits),
         gist=printable(diagnosis.gist, 300),
@@ -122,10 +113,9 @@ def write_proof(
         handler=writer.handler if _is_view_apart(writer, cause, places) else None,
         is_at_read=_is_at_read(cause),
         is_before_lock=cause.is_read_before_lock,
-        former_key=former_key if former_key != key else "",
         n_hidden=n_hidden,
         steps=_list_rows(all_steps, cause, lines),
-        revision=_find_revision(diagnosis, visits),
+        revision=_find_revision(shown, cause),
     )
 
 
@@ -156,42 +146,28 @@ def _diagnose(race: Race, lasting: Failure | None, visits: tuple[Visit, Visit]) 
     essential = drop_incidental(whole)
     # A harmless race is about what was dropped.
     shown = whole if has_right_rows(essential) else essential
-    former_cause = find_cause(shown)
     cause = blame(shown := skip_wrappers(shown))
     if cause.kind is Kind.FULL_ROW_SAVE and cause.columns:  # the fix keeps `updated_at` too
         cells = list_cells(whole.serial[cause.write.worker].alone)
         columns = dict.fromkeys(column for table, _key, column in cells if table == cause.table)
         cause = cause._replace(columns=tuple(columns))
     code = rank(whole, cause, visits, does_last=bool(lasting))
-    return _Diagnosis(shown, cause, code, lasting, former_cause)
+    return _Diagnosis(shown, cause, code, lasting)
 
 
-def _find_revision(diagnosis: _Diagnosis, visits: tuple[Visit, Visit]) -> int:
-    """Return the first revision of the rule that is sure to find it."""
-    run = diagnosis.race.run
+def _find_revision(race: Race, cause: Cause) -> int:
+    """Mark the races that the last release could miss (report/revisions.py)."""
+    run = race.run
     resumed = run.list_steps(run.schedule.first)[run.schedule.pause or 0 :]
     if resumed and resumed[0].takes_lock:  # the pause has kept that lock
-        return 3
-    if NOTIFICATION in run.outcome.effects:
-        return 3
-    commands = (step for step in run.steps if step.system == CACHE)
+        return REVISION
+    n_notified = {one.outcome.effects.count(NOTIFICATION) for one in (run, *race.serial.values())}
+    if len(n_notified) > 1:  # it did not compare notifications
+        return REVISION
+    commands = (step for step in (cause.read, cause.write) if step and step.system == CACHE)
     if any(len(step.tables) > 1 or re.search(_WITH_HIDDEN_KEYS, step.verb) for step in commands):
-        return 3
-    return 2 if _is_beyond_release(diagnosis, visits) else 1
-
-
-def _is_beyond_release(diagnosis: _Diagnosis, visits: tuple[Visit, Visit]) -> bool:
-    """Return whether release 0.3.0 could not find it, or gave it another code."""
-    race, code = diagnosis.race, diagnosis.code
-    if any(visit.request.is_delivery for visit in visits) or race.is_locked_in_memory:
-        return True
-    if any(step.system == HTTP for run in (race.run, *race.serial.values()) for step in run.steps):
-        return True
-    if not diagnosis.cause.write.is_in_database:
-        return True
-    if code == races.GUARD_PASSED_TWICE:
-        return has_right_rows(drop_incidental(race)) or not is_passed_by_answers(race)
-    return code != races.HARMLESS and any(is_always_refused(race, name) for name in NAMES)
+        return REVISION  # it read at most one key of these
+    return 1
 
 
 def _write_test(diagnosis: _Diagnosis, visits: tuple[Visit, Visit], n_before: int) -> str:

@@ -9,7 +9,6 @@ import numpy as np
 from spanproof.arrays import Integers, distinct
 from spanproof.findings import Finding
 from spanproof.findings.durations import compared, duration, plural
-from spanproof.findings.harm import Impact
 from spanproof.findings.templates import CASES, Sums, Template
 from spanproof.order.resolution import SECOND_NS, from_script
 from spanproof.order.skew import Interval
@@ -162,7 +161,6 @@ def slightly_early(scene: Scene, rows: Integers) -> Finding:
         ),
         advice="ignore differences below 1 ms between these spans",
         subject=f"early starts of {service}",
-        impact=Impact(revision=2),  # older baselines know these spans as skew.impossible
     )
 
 

@@ -29,10 +29,6 @@ class _Found(NamedTuple):
     service: str
     position: int
 
-    @property
-    def subject(self) -> str:
-        return f"{self.service} {self.proof.former_key or self.proof.key}"
-
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """`analyse` of a recording in memory."""
@@ -66,7 +62,7 @@ def analyse(limit: int | None) -> Steps[Judgement]:
         if rank >= best.get((service, write, False), (rank,))[0]
     ]
     found.sort(key=lambda one: BY_HARM.index(one.proof.code))
-    findings = [_describe(*one, _find_revision(one, found[:n])) for n, one in enumerate(found)]
+    findings = [_describe(*one) for one in found]
     covered = _add_up_totals([one.record for one in stored if one.record])
     lacking = "; ".join(_list_gaps(skipped))
     if not stored:
@@ -109,23 +105,10 @@ def _list_gaps(skipped: dict[tuple[str, Extent], dict[str, None]]) -> Iterator[s
         yield f"not fully raced for other reasons: {plural(n, 'more route')}"
 
 
-def _find_revision(found: _Found, worse: list[_Found]) -> int:
-    """It is at least 2 if release 0.3.0 may have taken it for one of these, by its key or read."""
-    has_funnel = any(row.inner for row in found.proof.schedule) or found.proof.former_key
-    is_merged = (
-        one.subject == found.subject or (has_funnel and one.proof.routes == found.proof.routes)
-        for one in worse
-    )
-    return max(found.proof.revision, 2 if any(is_merged) else 1)
-
-
-def _describe(proof: Proof, service: str, position: int, revision: int) -> Finding:
+def _describe(proof: Proof, service: str, position: int) -> Finding:
     first, second = proof.requests
     who = f"A and B are both {first}" if first == second else f"A is {first}, and B is {second}"
-    steps = (
-        f"{n}. {row.request}: {row.text}" + f" at {_shorten(row.path)}:{row.line}" * bool(row.path)
-        for n, row in enumerate(proof.schedule, 1)
-    )
+    steps = (f"{n}. {_describe_row(row)}" for n, row in enumerate(proof.schedule, 1))
     details = (
         f"{who}. This schedule showed it twice, on {name_copy(proof.database)}:",
         *steps,
@@ -172,15 +155,20 @@ def _describe(proof: Proof, service: str, position: int, revision: int) -> Findi
         evidence,
         details=details,
         advice=proof.advice,
-        subject=_Found(proof, service, position).subject,
+        subject=f"{service} {proof.key}",
         identity=f"{service} {proof.key}",
         source=blamed[0].place if blamed else None,
         frames=tuple(frames),
         place=service,
         impact=Impact(
-            Harm.MINOR if CODES[proof.code].harm is Harm.MINOR else None, revision=revision
+            Harm.MINOR if CODES[proof.code].harm is Harm.MINOR else None, revision=proof.revision
         ),
     )
+
+
+def _describe_row(row: Row) -> str:
+    step = f"{row.request}: {row.text}"
+    return f"{step} at {_shorten(row.path)}:{row.line}" if row.path else step
 
 
 def _export_row(row: Row) -> dict[str, object]:

@@ -98,7 +98,6 @@ def tally_abandoned(part: Recording) -> Tally:
         marked=(servers, callers),
         sizes=(~is_hedged, completed, excess),  # so the worst is hedged only if all are
         cost_ns=excess,
-        revisions=1 + attributes.ends_in_exception[callers],
     )
 
 

@@ -97,7 +97,6 @@ def find_backlogs(limits: Thresholds, spans: Timeline, rows: Columns) -> Tally:
         lambda members: Cases.of(columns.take(members)),
         sizes=(wait[late],),
         cost_ns=wait[late],
-        revisions=np.where(cases["is_newer"], 3, 1),
     )
 
 

@@ -66,7 +66,8 @@ class _Enclosed(NamedTuple):
     begins: Int32
     ends: Int32
     end_ns: Int64
-    revision: Int32  # the first of the rule that finds it; 1 unless the transaction is inferred
+    is_inferred: Mask  # whether no span begins the transaction
+    revision: Int32  # report/revisions.py
 
 
 def tally_enclosed(part: Recording) -> Tally:
@@ -81,8 +82,8 @@ def tally_enclosed(part: Recording) -> Tally:
         return {}
     time = measure_calls(requests, enclosed[0].calls)
     chosen = time >= least
-    calls, begins, ends, end_ns, revision = _Enclosed._make(one[chosen] for one in enclosed[0])
-    time, is_inferred = time[chosen], revision > 1
+    calls, begins, ends, end_ns, is_inferred, revisions = (one[chosen] for one in enclosed[0])
+    time = time[chosen]
 
     def describe(case: int) -> Example:
         call, begin = Operation(requests, calls[case]), Operation(requests, begins[case])
@@ -108,9 +109,7 @@ def tally_enclosed(part: Recording) -> Tally:
         describe,
         sizes=(time,),
         cost_ns=time,
-        revisions=np.maximum(
-            revision, np.where(requests.attributes.are_of_extension(begins), 2, 1)
-        ),
+        revisions=revisions,
         located=calls,
     )
 
@@ -164,7 +163,8 @@ def _enclose_inferred(
     rows = np.array([(call, one.begin, one.end) for call, one in owners.items()], np.int32).T
     end_ns = np.array([one.end_ns for one in owners.values()], np.int64)
     revision = [one.find_revision(int(requests.start[call])) for call, one in owners.items()]
-    return _Enclosed(rows[0], rows[1], rows[2], end_ns, np.array(revision, np.int32))
+    is_inferred = np.ones(len(owners), np.bool_)
+    return _Enclosed(rows[0], rows[1], rows[2], end_ns, is_inferred, np.array(revision, np.int32))
 
 
 def _enclose_recorded(requests: Requests, calls: Int32) -> _Enclosed | None:
@@ -183,7 +183,8 @@ def _enclose_recorded(requests: Requests, calls: Int32) -> _Enclosed | None:
     is_inside = (nth >= 0) & (remote < ends[nth])
     is_inside &= requests.end[rows[remote]] <= requests.start[rows[ends[nth]]] + MS
     found, before, after = (rows[places[is_inside]] for places in (remote, begins[nth], ends[nth]))
-    return _Enclosed(found, before, after, requests.end[after], np.ones(found.size, np.int32))
+    is_inferred, revision = np.zeros(found.size, np.bool_), np.ones(found.size, np.int32)
+    return _Enclosed(found, before, after, requests.end[after], is_inferred, revision)
 
 
 def _list_transactions(requests: Requests, calls: Groups) -> tuple[Int32, Int32, Int32]:

@@ -10,7 +10,7 @@ from typing import Final
 from spanproof.findings import Code, Harm
 from spanproof.topics.requests.growth_codes import GROWTH_CODES
 
-_RELEASED: Final[dict[str, Code]] = {
+CODES: Final[dict[str, Code]] = {
     "pattern.retry_storm": Code.of(
         Harm.DAMAGE,
         "retries multiply across layers, or run without a pause",
@@ -157,8 +157,6 @@ _RELEASED: Final[dict[str, Code]] = {
             "{operation} fails",
         ),
     ),
-}
-LATER_CODES: Final[dict[str, Code]] = {
     "pattern.poison_message": Code.of(
         Harm.DAMAGE,
         "a message fails again and again",
@@ -358,7 +356,6 @@ LATER_CODES: Final[dict[str, Code]] = {
         gist="calls from {caller} succeed without them",
     ),
 }
-CODES: Final = _RELEASED | LATER_CODES
 
 INCIDENT: Final = "incident.detected"
 """The one code that no check has: a server raises it when it compares two periods."""
@@ -369,3 +366,7 @@ ABOUT_INCIDENT: Final = Code.of(
     "Follow the finding's advice, or compare both periods with spanproof why.",
     flag="incident",
 )
+
+
+def select_codes(check: str) -> dict[str, Code]:
+    return {code: row for code, row in CODES.items() if code.startswith(f"{check}.")}

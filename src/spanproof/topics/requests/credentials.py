@@ -106,7 +106,7 @@ def tally_statements(part: Recording) -> Tally:
             return Example((span.service, name, "in", place), [span.row], facts)
 
         keys = requests.service.codes[rows], column.codes
-        return tally(requests, rows, keys, describe, revisions=np.full(rows.size, 2))
+        return tally(requests, rows, keys, describe)
 
     return add_tallies(tally_place(*found) for found in _find_in_statements(requests.attributes))
 

@@ -59,6 +59,7 @@ from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 QUERIES: Final = Threshold("duplicate-queries", 3, "equal queries in one request", 2)
 MAJOR: Final = Threshold("duplicate-queries-major", 5, "equal queries that are not minor", 2)
 
+_REVISION_OF_BRAVE: Final = 4
 _READS: Final = r"(?i)\W*(?:SELECT|BEGIN|H?GET|find)"
 _ENDS_SNAPSHOT: Final = r"(?i)\W*(?:COMMIT|ROLLBACK)\b"
 
@@ -110,17 +111,9 @@ def tally_duplicates(part: Recording) -> Tally:
         sizes=(runs.sizes[longest],),
         n_spans=cases.sum(runs.sizes[cases.rows]),
         cost_ns=cases.sum(cost[cases.rows]),
-        revisions=_find_revisions(requests, first),
+        revisions=np.where(requests.attributes.is_of_brave[first], _REVISION_OF_BRAVE, 1),
         located=runs.rows[runs.bounds[longest] + 1],
     )
-
-
-def _find_revisions(requests: Requests, calls: Int32) -> Int64:
-    attributes = requests.attributes
-    revisions = np.where(attributes.prepared.borrows[calls], 2, 1)
-    revisions[requests.are_respelled(calls)] = 3
-    revisions[attributes.is_of_brave[calls]] = 4
-    return revisions
 
 
 def _describe_run(requests: Requests, calls: Int32, facts: dict[str, Any]) -> Example:

@@ -98,8 +98,7 @@ def tally_open(part: Recording) -> Tally:
     requests = part.requests
     rows = rows_where(requests.is_intruder & requests.ordinary)
     rows = rows[requests.start[rows] <= requests.end[requests.parent[rows]]]
-    found = _tally_children(requests, Groups.by(rows, requests.parent[rows]))
-    return {service: total._replace(revision=2) for service, total in found.items()}
+    return _tally_children(requests, Groups.by(rows, requests.parent[rows]))
 
 
 def tally_chains(part: Recording) -> Tally:

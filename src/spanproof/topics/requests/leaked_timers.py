@@ -30,7 +30,6 @@ _MORE_RUNS: Final = 3  # times as many
 _ENDLESS_NS: Final = 24 * 3600_000 * MS  # so long a series counts even if it has stopped
 _MISSED_MAX: Final = 2  # of its longest pauses, after which a series has stopped
 _EXPORT_NS: Final = 10_000 * MS  # for which its last runs may be on their way
-_REVISION: Final = 3
 
 _Key = tuple[str, ...]
 
@@ -135,5 +134,4 @@ def _tally_series(last_ns: Counter[int], part: Recording) -> Tally:
         marked=(last, tops),
         sizes=(lasts_ns,),
         n_spans=sizes,
-        revisions=np.full(tops.size, _REVISION),
     )

@@ -76,7 +76,6 @@ def tally_attempts(part: Recording) -> Tally:
         sizes=(runs.sizes,),
         n_spans=runs.sizes,
         cost_ns=requests.end[last] - requests.end[first],
-        revisions=1 + requests.attributes.ends_in_exception[first],
         located=first,
     )
 

@@ -69,7 +69,6 @@ def find_poison(limits: Thresholds, spans: Timeline, rows: Columns) -> Tally:
         n_spans=n_failed,
         cost_ns=jobs.sum((spans.duration * rows["failed"])[jobs.rows]),
         in_tests=cases["in_test"],
-        revisions=1 + cases["is_newer"],
     )
 
 

@@ -39,6 +39,7 @@ HOLDERS_MAX: Final = 5
 _MOMENTS_MAX: Final = 3  # of a service; each takes a pass
 _OF_ENDED: Final = ("rows", "unended")  # the signs of requests that have ended
 _SILENCE_NS: Final = 500 * MS  # for which a victim without a span for its wait has waited
+_REVISION_OF_UNENDED: Final = 3
 
 
 class _Moment(NamedTuple):
@@ -66,7 +67,7 @@ class _Held(NamedTuple):
     position: int
     known_by: str
     asks_again: bool = False
-    revision: int = 2  # the first of the rule that sees it
+    revision: int = 1  # report/revisions.py
     library: str = ""  # the scope of its span
 
 
@@ -103,17 +104,13 @@ def search_holders() -> Steps[tuple[Tally, dict[str, int]]]:
     if not victims:
         return {}, {}
     found: Tally = {}
-    for n_earlier in range(_MOMENTS_MAX):
+    for _ in range(_MOMENTS_MAX):
         by_rank = sorted(victims.values(), key=lambda total: total.rank)
         moments = {total.worst.key[0]: total.worst.facts["moment"] for total in by_rank}
         survey = yield from collect(partial(_survey, moments, leaking), _Survey.plus)
         for name, total in _find_holders(victims, moments, survey):
-            if not n_earlier:
+            if name not in found or name_holding(total) != name_holding(found[name]):
                 found[name] = total
-            elif name not in found:
-                found[name] = total._replace(revision=max(total.revision, 2))
-            elif name_holding(total) != name_holding(found[name]):
-                found[name] = total._replace(revision=found[name].revision)
         victims = {name: one for name, one in victims.items() if _is_later(one, moments[name[0]])}
         if not victims:
             break
@@ -226,11 +223,7 @@ def _tally_victims(requests: Requests, rows: Int32, is_stated: Mask, *, is_silen
     keys = requests.service.codes[rows], name_requests(requests, rows).codes
     # The earliest is the example: when the last ones fail, the holders may be gone.
     earliness, cost = -requests.end[rows], requests.duration[rows]
-    is_older = is_stated & ~requests.attributes.ends_in_exception[rows]
-    entries, revisions = requests.entry[rows], np.where(is_older, 1, 2)
-    return tally(
-        requests, entries, keys, describe, sizes=(earliness,), cost_ns=cost, revisions=revisions
-    )
+    return tally(requests, requests.entry[rows], keys, describe, sizes=(earliness,), cost_ns=cost)
 
 
 def _find_wait(requests: Requests, row: int) -> tuple[int, int]:
@@ -268,11 +261,7 @@ def _list_held(requests: Requests, service: str, moment: _Moment, own: Int32) ->
 
     running = find_running(moment.begins_at)
     begins = [*find_open_begins(requests, running, moment.begins_at)] if running.size else []
-    is_added = requests.attributes.are_of_extension(np.array(begins, np.int32)).tolist()
-    held = [
-        (row, moment.begins_at - int(requests.start[row]), "transactions", 2 if added else 1)
-        for row, added in zip(begins, is_added, strict=True)
-    ]
+    held = [(row, moment.begins_at - int(requests.start[row]), "transactions", 1) for row in begins]
     others = np.setdiff1d(find_running(moment.time), requests.entry[begins]).astype(np.int32)
     signs = dict.fromkeys(unclosed_rows.list_expired(requests).tolist(), "open rows")
     held += (
@@ -301,7 +290,7 @@ def _survey_unended(part: Recording, service: str, moment: _Moment, own: Int32) 
         for row in rows[~part.find_cut(rows)].tolist()
     )
     return _Survey([], [], set(), set(), set())._replace(
-        unended=tuple(one._replace(revision=3) for one in unended),
+        unended=tuple(one._replace(revision=_REVISION_OF_UNENDED) for one in unended),
         signs=frozenset((service, *sign) for sign in signs),
     )
 
@@ -367,5 +356,4 @@ def _add_holders(total: Total, held: list[_Held]) -> Total:
         facts=facts,
         source=parse_place(holders[0]["at"]),
     )
-    revision = max(total.revision, min(one.revision for one in held))
-    return total._replace(worst=worst, revision=revision)
+    return total._replace(worst=worst, revision=min(one.revision for one in held))

@@ -13,8 +13,6 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-import numpy as np
-
 from spanproof.arrays import Int64
 from spanproof.calls.timeline import Timeline
 from spanproof.findings import ROWS_MAX, Finding
@@ -87,7 +85,6 @@ def find_repeats(_limits: Thresholds, spans: Timeline, rows: Columns) -> Tally:
         sizes=(is_overtaken, messages.sizes),
         n_spans=messages.sizes,
         cost_ns=messages.sum(spans.duration[messages.rows] * (messages.position > 0)),
-        revisions=np.select([cases["is_newer"], is_broadcast], [3, 2], 1),
     )
 
 

@@ -80,7 +80,6 @@ def tally_storms(part: Recording) -> Tally:
 
     innermost = np.append(nesting.inner.first, 0)[nesting.worst[storms]]
     innermost = np.where(nested[storms], innermost, first)
-    is_unmarked = requests.attributes.ends_in_exception
 
     def show(attempts: Int32) -> Int32:
         """Wrappers that failed are attempts themselves."""
@@ -124,7 +123,6 @@ def tally_storms(part: Recording) -> Tally:
         sizes=(nested[storms], sizes),
         n_spans=sizes,
         cost_ns=(requests.end[last] - requests.end[first]) * are_on_critical_path(requests, last),
-        revisions=np.where(is_unmarked[first] | is_unmarked[innermost], 2, 1),
         located=first,
     )
 

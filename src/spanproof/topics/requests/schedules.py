@@ -46,7 +46,6 @@ from spanproof.table.texts import Style
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import MS, Thresholds
 
-_REVISION: Final = 2  # of pattern.processed_twice
 _RUNS_MIN: Final = 3  # of one process, which show its interval
 _INTERVAL_MIN_NS: Final = 400 * MS
 _INTERVAL_MAX_MS: Final = 10**12
@@ -144,7 +143,6 @@ def _tally_copies(rows: Columns) -> Tally:
         sizes=(copies.sizes,),
         n_spans=copies.sizes,
         cost_ns=copies.sum(spans.duration[copies.rows] * (copies.position > 0)),
-        revisions=np.full(len(copies), _REVISION),
     )
 
 

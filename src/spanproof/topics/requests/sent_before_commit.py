@@ -78,7 +78,7 @@ _RISKS: Final = {
 
 
 class _Case(NamedTuple):
-    """Three rows, the time of the commit, and the first revision of the rule that finds it."""
+    """Three rows, the time of the commit, and the revision (report/revisions.py)."""
 
     send: int
     write: int
@@ -228,10 +228,7 @@ def _search_request(
             use = use or _CacheUse(requests, rows[~is_message[rows]])
             if not use.is_early(row, own):
                 continue
-        is_added = bool(requests.attributes.are_of_extension(np.array([own.begin]))[0])
-        revision = 2 if write in own.saves or is_added else 1
-        revision = max(revision, own.find_revision(int(start[write])))
-        yield _Case(row, write, own.end, own.end_ns, revision)
+        yield _Case(row, write, own.end, own.end_ns, own.find_revision(int(start[write])))
 
 
 class _CacheUse:

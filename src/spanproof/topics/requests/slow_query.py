@@ -49,6 +49,7 @@ TIME: Final = Threshold("slow-query-ms", 500.0, "duration from which a query is 
 SHARE: Final = Threshold("slow-query-share", 0.25, "that time as a share of its request", most=1)
 
 _OFTEN_RUNS, _OFTEN_SHARE = 5, 0.1
+_REVISION_OF_BRAVE: Final = 4
 _PLANS: Final = {
     "postgres": "EXPLAIN, and add an index where it shows a Seq Scan",
     "mysql": "EXPLAIN, and add an index where it shows the type ALL or index",
@@ -91,11 +92,6 @@ def tally_slow(part: Recording) -> Tally:
         return describe_outgoing(query, [query.row], facts)._replace(operations=operations)
 
     keys = (number_operations(requests, rows),)
-    # Revision 1 needs the statement and the time on one span, and no preparation inside it.
-    is_paired = prepared.borrows[rows] | np.isin(rows, above[prepared.is_step])
-    revisions = np.where(is_paired | ~is_slow[rows], 2, 1)
-    revisions[requests.are_respelled(rows)] = 3
-    revisions[requests.attributes.is_of_brave[rows]] = 4
     return tally(
         requests,
         rows,
@@ -103,7 +99,7 @@ def tally_slow(part: Recording) -> Tally:
         describe,
         sizes=(time,),
         cost_ns=time,
-        revisions=revisions,
+        revisions=np.where(requests.attributes.is_of_brave[rows], _REVISION_OF_BRAVE, 1),
         located=rows,
     )
 
@@ -147,7 +143,7 @@ def _describe(limits: Thresholds, total: Total) -> Finding:
         {"queries": n},
         details=(f"The {'worst ' * (n > 1)}request takes {roughly(facts['request_ns'])}.",),
         advice=advice or "",
-        impact=Impact(rare_below=limits[RARE_CASES]),
+        impact=Impact(rare_below=limits[RARE_CASES], is_occasional=total.doubt > 0),
         brief=f"{facts['call']} takes {'up to ' * (n > 1)}{roughly(facts['query_ns'])}",
         is_of_worst_case=True,
     )

@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 import numpy as np
 
 from spanproof.arrays import Int32, Int64
-from spanproof.calls.messages import are_newer_queues, find_queued, list_sources, name_queues
+from spanproof.calls.messages import find_queued, list_sources, name_queues
 from spanproof.calls.requests import Requests
 from spanproof.findings import Finding, Harm
 from spanproof.findings.durations import roughly, time_of_day
@@ -156,8 +156,7 @@ def _tally_later(silent: dict[tuple[str, str], _Activity], part: Recording) -> T
         }
         return Example((service, queue, "stopped"), [rows[case]], facts)
 
-    revisions = np.where(are_newer_queues(requests, rows), 3, 2)
-    return tally(requests, rows, (number,), describe, sizes=(start[rows],), revisions=revisions)
+    return tally(requests, rows, (number,), describe, sizes=(start[rows],))
 
 
 def list_stopped(found: Tally) -> Iterator[Finding]:

@@ -113,7 +113,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
             assumed.setdefault(_in_check(NO_REPEATS), []).append(recorded.title)
         for note in _apart(recorded, answers):
             assumed.setdefault(note, []).append(recorded.title)
-        findings += (*_mapping(recorded), *_violations(recorded, timing, answers))
+        findings += (*_mapping(recorded), *_violations(recorded, answers))
     return Judgement.of(
         NAME,
         findings,
@@ -222,9 +222,7 @@ def _best(recorded: Recorded, answers: dict[str, Answer]) -> str:
     return ", ".join(strongest(answers, EDGES[lattice]))
 
 
-def _violations(
-    recorded: Recorded, timing: Timing, answers: dict[str, Answer]
-) -> Iterator[Finding]:
+def _violations(recorded: Recorded, answers: dict[str, Answer]) -> Iterator[Finding]:
     """Promises that were broken; without any, what no level allows. The first of each code."""
     promised, known = bool(_promised(recorded)), levels_of(recorded.history.object)
     told = set()
@@ -238,19 +236,7 @@ def _violations(
         if code in told:
             continue
         told.add(code)
-        finding = _finding(recorded, answer, code, promised=promised)
-        revision = _find_revision(recorded, timing, level)
-        yield replace(finding, impact=finding.impact._replace(revision=revision))
-
-
-def _find_revision(recorded: Recorded, timing: Timing, level: str) -> int:
-    """The first revision that finds this violation: the first one had only weak RYW."""
-    parts = level.split(AND)
-    if _RYW not in parts:
-        return 1
-    weak = [_WEAK_RYW if part == _RYW else part for part in parts]
-    answers = decide_recorded(recorded, timing, weak, UNASKED).values()
-    return 1 if any(answer.verdict is Verdict.VIOLATED for answer in answers) else 2
+        yield _finding(recorded, answer, code, promised=promised)
 
 
 def _code(level: str, lattice: str) -> str:

@@ -51,7 +51,6 @@ def test_a_page_is_raced_only_if_it_would_have_had_work_before_the_writer(app, w
     [trial] = list_tasks(app, Purpose.TRIAL)
     job = trial.make_job("")
     assert (job.is_alone, job.first.path, trial.host) == (True, "return/1", app.sent[0])
-    assert all(task.is_new_pair for task in list_tasks(app, Purpose.PAIR))
 
 
 @pytest.mark.parametrize(("table", "n_trials"), [("member", 1), ("room", 0)])
@@ -154,7 +153,7 @@ def test_the_smaller_of_two_rivals_is_repeated_up_to_the_last_place(app, first, 
     lend(app, 2, 1, n_places=first, n_places_second=second)
     tasks = list_tasks(app, Purpose.LIMIT)
     assert [(task.first.visit.request.path, task.n_before) for task in tasks] == limits
-    assert all(task.first is not task.second and task.is_new_pair for task in tasks)
+    assert all(task.first is not task.second for task in tasks)
 
 
 # Jobs

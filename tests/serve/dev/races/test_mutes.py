@@ -1,6 +1,7 @@
-"""A mute of a race outlasts a change of its key."""
+"""A mute of a race concerns only that race."""
 
-from msgspec.structs import replace
+import json
+
 from tests.support.judged_store import judged_store, make_options
 from tests.support.race_plans import make_proof
 
@@ -15,21 +16,24 @@ ROUTE = "POST /redeem"
 
 
 def prove(store, number, key, former_key=""):
-    proof = replace(make_proof((ROUTE, ROUTE), LASTING_DAMAGE, key), former_key=former_key)
+    """Stored proofs of earlier releases may have a `former_key`, which several races share."""
+    record = Record(ROUTE, 1, make_proof((ROUTE, ROUTE), LASTING_DAMAGE, key))
+    content = json.loads(encode_record(record))
+    content["proof"]["former_key"] = former_key
     span = (
         wire.block(1, number.to_bytes(16))
         + wire.block(2, number.to_bytes(8))
         + wire.text(5, SPAN)
         + wire.fixed64(7, store.now)
         + wire.fixed64(8, store.now)
-        + wire.attributes(9, [(RECORD, encode_record(Record(ROUTE, 1, proof)))])
+        + wire.attributes(9, [(RECORD, json.dumps(content))])
     )
     resource = wire.attributes(1, [("service.name", "web")])
     store.send(wire.block(1, wire.block(1, resource) + wire.block(2, wire.block(2, span))))
     store.settle(8)
 
 
-def test_a_mute_with_the_former_key_covers_the_races_that_it_stood_for(tmp_path):
+def test_the_mute_of_one_race_hides_no_other(tmp_path):
     with judged_store(tmp_path, make_options(only="replay")) as store:
         prove(store, 1, "card in wrapper")
         [old] = store.findings
@@ -38,5 +42,6 @@ def test_a_mute_with_the_former_key_covers_the_races_that_it_stood_for(tmp_path)
         store.writer.clear("delete")
         prove(store, 2, "card in spend", "card in wrapper")
         prove(store, 3, "card in refund", "card in wrapper")
-        prove(store, 4, "seat in book", "seat in wrapper")
-        assert sorted(one.state for one in store.findings) == ["muted", "muted", "open"]
+        assert [one.state for one in store.findings] == ["open", "open"]
+        prove(store, 4, "card in wrapper")
+        assert sorted(one.state for one in store.findings) == ["muted", "open", "open"]

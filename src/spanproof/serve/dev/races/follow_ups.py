@@ -33,7 +33,7 @@ def may_work_alone(result: Result) -> bool:
 def list_follow_ups(task: Task, result: Result) -> Iterator[Task]:
     """Yield the race that a result calls for: that for the last place, or that after a TRIAL."""
     if task.purpose is Purpose.TRIAL and has_other_work(task.second.visit, result.changes):
-        yield Task(Purpose.PAIR, task.host, task.first, task.second, is_new_pair=True)
+        yield Task(Purpose.PAIR, task.host, task.first, task.second)
     if task.purpose is not Purpose.DOUBLE and not task.seeks_limit:
         return
     # Of two rivals, the one that fits more often is the smaller. Only it leaves room for each.
@@ -41,6 +41,4 @@ def list_follow_ups(task: Task, result: Result) -> Iterator[Task]:
     if result.n_places_second > n_places:
         n_places, repeated, other = result.n_places_second, task.second, task.first
     if n_places > 1:  # with a single place, this task has raced for the last one
-        limit = Task(Purpose.LIMIT, task.host, repeated, other, n_places - 1, sender=task.sender)
-        limit.is_new_pair = task.seeks_limit
-        yield limit
+        yield Task(Purpose.LIMIT, task.host, repeated, other, n_places - 1, sender=task.sender)

@@ -166,8 +166,7 @@ class Follower:
         shown = []
         for race, lasting in result.races:
             proof = write_proof(race, lasting, task.visits, task.n_before, self._changed)
-            revision = max(proof.revision, task.revision, 2 if task.is_new_pair else 1)
-            proof = replace(proof, revision=revision)
+            proof = replace(proof, revision=max(proof.revision, task.revision))
             shown.append(_Proven(proof, race, lasting, task, footprint, data, task.host.version))
         return shown
 
@@ -279,7 +278,7 @@ def _plan_confirmation(host: Candidate, known: _Proven) -> Task | None:
     task = Task(
         Purpose.CONFIRM, host, pair.first, pair.second, pair.n_before, known.data, on_current_data
     )
-    task.sender, task.is_new_pair, task.revision = pair.sender, pair.is_new_pair, pair.revision
+    task.sender, task.revision = pair.sender, pair.revision
     return task
 
 

@@ -41,6 +41,7 @@ from collections.abc import Callable
 from enum import Enum, auto
 from typing import Final
 
+from spanproof.findings.replays import REVISION
 from spanproof.probe.races.model import Change
 from spanproof.probe.races.serving.messages import Result
 from spanproof.serve.dev.races.follow_ups import list_follow_ups, may_work_alone, needs_double
@@ -236,7 +237,7 @@ class Planner:
                 candidate.is_doubled = candidate.is_examined = True
                 self._unpaired = {candidate: None, **self._unpaired}
                 self.waiting.append(
-                    Task(Purpose.DOUBLE, candidate, candidate, candidate, revision=3)
+                    Task(Purpose.DOUBLE, candidate, candidate, candidate, revision=REVISION)
                 )
                 waiting_versions.add(candidate.version)
             elif candidate.is_parked and candidate.is_examined:  # it may have been killed
@@ -283,7 +284,7 @@ class Planner:
         earlier = [one for one in self._candidates if one.visit.start_ns < candidate.visit.start_ns]
         for other in list_forestallers(candidate, changes, earlier):
             if self._takes_pair(candidate, other, "forestaller"):
-                self.waiting.append(Task(Purpose.PAIR, other, other, candidate, is_new_pair=True))
+                self.waiting.append(Task(Purpose.PAIR, other, other, candidate))
 
     def _takes_pair(
         self, candidate: Candidate, other: Candidate, relation: object, *, has_room: bool = True
@@ -345,15 +346,7 @@ def _make_pair(candidate: Candidate, partner: Candidate, *, seeks_limit: bool = 
     def make_task(host: Candidate, guest: Candidate) -> Task:
         is_unsent = guest.visit.start_ns > host.visit.start_ns
         sender = guest.visit.sender if is_unsent else None  # no job runs before it is sent
-        return Task(
-            Purpose.PAIR,
-            host,
-            host,
-            guest,
-            sender=sender,
-            seeks_limit=seeks_limit,
-            is_new_pair=seeks_limit,
-        )
+        return Task(Purpose.PAIR, host, host, guest, sender=sender, seeks_limit=seeks_limit)
 
     if not can_host(partner, candidate):
         return make_task(candidate, partner)

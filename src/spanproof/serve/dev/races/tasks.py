@@ -69,8 +69,7 @@ class Task:
               does not get as far as its write on these data
     sender    the request that sends the job `second`, if that has not happened yet on these data
     seeks_limit  whether they are rivals, so that a LIMIT may follow
-    is_new_pair  whether release 0.3.0 did not form it, so that its baselines lack its races
-    revision  the first revision of the rules that has this task, if that is later still
+    revision  that of its races, if the last release did not try this task (report/revisions.py)
     """
 
     purpose: Purpose
@@ -82,7 +81,6 @@ class Task:
     fallback: Task | None = None
     sender: Request | None = None
     seeks_limit: bool = False
-    is_new_pair: bool = False
     revision: int = 1
 
     @property

@@ -15,7 +15,6 @@ from typing import Any, Final, NamedTuple
 
 from spanproof.findings import Finding
 from spanproof.findings.durations import plural, roughly
-from spanproof.findings.harm import Impact
 from spanproof.journal.signs import Shows, Sign
 from spanproof.topics.consensus.codes import CODES
 from spanproof.topics.consensus.leadership.causes import (
@@ -76,7 +75,6 @@ class _Case(NamedTuple):
     end: int
     rank: tuple[bool, int]
     evidence: dict[str, Any]
-    revision: int = 1
 
 
 def find_notes(timeline: Timeline, cluster: str, path: str) -> list[Finding]:
@@ -117,15 +115,15 @@ def _judge_gap(timeline: Timeline, gap: Gap) -> _Case | None:
     end = len(timeline.signs) if gap.is_open else gap.end
     is_repeated = _is_surely_open(gap) and n_lost >= _ELECTIONS_AT_END
     if found := _find_endless_elections(timeline, gap, end, is_repeated=is_repeated):
-        code, revision = "raft.endless_elections", 1
+        code = "raft.endless_elections"
     elif found := _find_wait(gap):
-        code, revision = "raft.no_leader", 2 if is_repeated else 1
+        code = "raft.no_leader"
     else:
         return None
     signs, message = found
     evidence = {"elections": n_lost, "duration_ns": gap.duration_ns, "ends_leaderless": gap.is_open}
     rank, begin = (gap.is_open, len(signs)), max(timeline.look_back(gap.begin), gap.since)
-    return _Case(code, gap.node, message, signs, begin, end, rank, evidence, revision)
+    return _Case(code, gap.node, message, signs, begin, end, rank, evidence)
 
 
 def _find_endless_elections(
@@ -349,7 +347,6 @@ def _write(timeline: Timeline, cases: list[_Case], cluster: str, path: str) -> F
     if len(cases) > 1:
         others = name_nodes(other.node for other in cases[1:])
         details.append(f"The log has {plural(len(cases) - 1, 'more such period')}, of {others}.")
-    case = case._replace(revision=min(one.revision for one in cases))
     return _to_finding(case, causes, details, cluster, path)
 
 
@@ -375,7 +372,6 @@ def _to_finding(
         details=tuple(details),
         advice=causes[0].advice if causes else "",
         subject=cluster or "leadership",
-        impact=Impact(revision=case.revision),
     )
 
 

@@ -109,7 +109,6 @@ def list_blockers(found: Mapping[str, Tally], _limits: Thresholds) -> Iterator[F
             whole = whole._replace(worst=probed[0].worst._replace(facts=facts))
         operations = frozenset().union(*(one.worst.operations for one in totals))
         whole = whole._replace(worst=whole.worst._replace(key=key, operations=operations))
-        whole = whole._replace(revision=min(one.revision for one in totals))
         if probed:
             yield describe_with_template(partial(_describe_probed, lines=probed), whole)
         elif busy:

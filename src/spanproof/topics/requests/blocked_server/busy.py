@@ -25,7 +25,6 @@ from spanproof.topics.requests.blocked_server.holds import TIME
 from spanproof.vocabulary.instrumentations import BUSY_NS, IDLE_NS
 from spanproof.vocabulary.thresholds import MS
 
-_REVISION: Final = 3
 # `busy_ns` is the sum of all polls, and many short ones block nobody. So some of it is allowed for
 # each call, and it must be a fair share of the time outside calls, which that of a stream is not.
 _CALL_NS: Final = 5 * MS
@@ -67,9 +66,8 @@ def tally_busy(part: Recording) -> Tally:
             operations=frozenset({request.in_request}),
         )
 
-    keys, revisions = (number_operations(requests, rows),), np.full(rows.size, _REVISION)
-    cost = blocked[rows]
-    return tally(requests, rows, keys, describe, sizes=(cost,), cost_ns=cost, revisions=revisions)
+    keys, cost = (number_operations(requests, rows),), blocked[rows]
+    return tally(requests, rows, keys, describe, sizes=(cost,), cost_ns=cost)
 
 
 def _measure_blocks(requests: Requests, busy: Int64, calls: Int32) -> Int64:

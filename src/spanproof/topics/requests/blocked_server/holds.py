@@ -201,7 +201,6 @@ def _tally_stretch(limits: Thresholds, rows: Columns) -> Tally:
         n_cases=is_first.astype(np.int64),
         n_spans=np.ones(holder.size, np.int64),
         cost_ns=lost,
-        revisions=1 + is_estimate,
     )
 
 

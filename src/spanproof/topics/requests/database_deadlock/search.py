@@ -114,8 +114,7 @@ def _tally_victims(part: Recording) -> Tally:
     keys = requests.service.codes[rows], name_requests(requests, rows).codes
     time, has_failed = requests.duration[rows], attributes.failed[requests.entry[rows]]
     sizes = has_failed.astype(np.int64), time
-    revisions = 1 + attributes.ends_in_exception[rows]
-    return tally(requests, rows, keys, describe, sizes=sizes, cost_ns=time, revisions=revisions)
+    return tally(requests, rows, keys, describe, sizes=sizes, cost_ns=time)
 
 
 def _drop_twins(requests: Requests, victims: Int32) -> Int32:

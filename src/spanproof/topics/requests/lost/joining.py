@@ -2,11 +2,20 @@
 
 from __future__ import annotations
 
+from enum import IntEnum
 from typing import Final
 
 from spanproof.rules.tallies import Tally, Total, add_tallies
 
 _CONTROL: Final = frozenset({"begin", "control"})  # values of the fact `query`
+
+
+class Doubt(IntEnum):
+    """How a root is tied to the request whose context it has lost, the surest first."""
+
+    INSIDE = 0  # it starts within the request
+    FOLLOWS = 1  # it only follows the requests of a route (followers.py)
+    CROWDED = 2  # it follows, and is one of very many roots of that request
 
 
 def join_roots(found: Tally) -> Tally:
@@ -66,8 +75,8 @@ def _accompanies(total: Total, other: Total) -> bool:
         one.worst.facts.get("query") == "statement" and not one.worst.facts["is_task"]
         for one in (total, other)
     )
-    # What the first revision reports stays a finding, and so does what has a line of its own.
-    is_vague = total.revision > 1 and total.source is None
+    # What lies within its request stays a finding, and so does what has a line of its own.
+    is_vague = total.doubt > Doubt.INSIDE and total.source is None
     has_same_routes = total.partners == other.partners
     return are_queries and is_vague and has_same_routes and _rank(total) < _rank(other)
 
@@ -82,6 +91,6 @@ def _name_companions(total: Total, totals: list[Total]) -> Total:
 
 
 def _rank(total: Total) -> tuple[int, bool, int, int, tuple[str, ...]]:
-    """Of two findings for one fault, the higher stays. Baselines know that of an older revision."""
+    """Of two findings for one fault, the higher stays: first of all, the surer one."""
     begins = total.worst.facts.get("query") == "begin"
-    return -total.revision, begins, len(total.partners), total.n_cases, total.worst.key
+    return -total.doubt, begins, len(total.partners), total.n_cases, total.worst.key

@@ -54,7 +54,7 @@ from spanproof.topics.requests.lost.enclosures import (
     find_enclosed,
 )
 from spanproof.topics.requests.lost.followers import ROOTS_MAX, find_bursts, find_followers
-from spanproof.topics.requests.lost.joining import join_roots
+from spanproof.topics.requests.lost.joining import Doubt, join_roots
 from spanproof.vocabulary.instrumentations import STEPS, Role
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import Thresholds
@@ -64,6 +64,7 @@ _ROOT: Final = 1
 _HANDLER: Final = 2
 _PARTS: Final = (*STEPS, Role.CONNECT, Role.ACQUIRE, Role.HOLD)  # of a query
 _CONTROL: Final = (Role.BEGIN, Role.COMMIT, Role.ROLLBACK)
+_REVISION_OF_CROWDS: Final = 3
 
 
 def search_processes() -> Steps[tuple[Tally, dict[str, int]]]:
@@ -220,12 +221,12 @@ def _tally_lost(limits: Thresholds, rows: Columns) -> Tally:
     rows = sort_rows(rows)
     spans = Processes(rows["start"], rows["end"], rows["id"], number_rows(rows["stretch"]))
     holder = _find_holders(spans, rows, limits)
-    revision = np.where(holder >= 0, 1, 2)
+    is_inside = holder >= 0
     holder = _add_followers(spans, rows, holder, limits)
     roots = rows_where(holder >= 0)
     in_request = spans.by_start(Groups.numbered(roots, holder[roots], len(spans)))
     is_crowded = in_request.sizes[holder[roots]] >= ROOTS_MAX
-    revision[roots[is_crowded & (revision[roots] == 2)]] = 3
+    doubts = np.select([is_inside[roots], is_crowded], [Doubt.INSIDE, Doubt.CROWDED], Doubt.FOLLOWS)
 
     def describe(case: int) -> tuple[Int64, Facts]:
         request = int(holder[roots[case]])
@@ -239,7 +240,8 @@ def _tally_lost(limits: Thresholds, rows: Columns) -> Tally:
         describe,
         lambda members: Cases.of(columns.take(members)),
         sizes=(spans.duration[roots],),
-        revisions=revision[roots],
+        revisions=np.where(doubts == Doubt.CROWDED, _REVISION_OF_CROWDS, 1),
+        doubts=doubts,
     )
 
 

@@ -35,12 +35,12 @@ _MISMATCHES: Final = {
     "later keys": "lacks the later columns of this order, or their directions",
 }
 _PURPOSES: Final = {"filter": "find rows by", "join": "join rows by", "order": "sort it by"}
+_REVISION_OF_MIXED_LEVELS: Final = 4
 
 
 def find_unserved(statement: Statement) -> Iterator[Flaw]:
-    from spanproof.topics.requests.missing_index.access import is_pruned, list_needs
+    from spanproof.topics.requests.missing_index.access import is_pruned, list_needs, mixes_levels
     from spanproof.topics.requests.missing_index.advice import design_index, write_sql
-    from spanproof.topics.requests.missing_index.revisions import find_revision
 
     for block in statement.blocks:
         for need in list_needs(block):
@@ -64,7 +64,8 @@ def find_unserved(statement: Statement) -> Iterator[Flaw]:
                     facts["is_pruned"] = True
                 # Of several queries on one column, the advice is for the one that asks the most.
                 weight = 2 * n_signs + bool(design.nulls or design.is_too_long or design.later)
-                yield Flaw((table.name, column.key), weight, facts, find_revision(block, column))
+                revision = _REVISION_OF_MIXED_LEVELS if mixes_levels(block) else 1
+                yield Flaw((table.name, column.key), weight, facts, revision)
 
 
 def _advise(system: str, need: Need) -> str:

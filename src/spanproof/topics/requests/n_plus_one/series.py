@@ -41,8 +41,7 @@ from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 _FROM_ONE_LINE: Final = Threshold("from-one-line", 5, "queries at once; it follows the others")
 _MANY_MAX: Final = 30
 _HTTP_AT_ONCE: Final = 24
-_MANY_IN_REVISION_1: Final = 30
-_BATCH_IN_REVISION_1: Final = r"(?i)\bOFFSET\b|\b(?:IN|ANY)\s*\("
+_REVISION: Final = 6
 _COMPARED_MAX: Final = 20  # different statements of a series, which suffice to refuse an excuse
 _BULK: Final = (  # a word at the start or the end of an operation
     r"(?i:^(?:batch|bulk|scan)|getMore|(?:insert|update|delete)Many|^Transact\w+Items$"
@@ -78,55 +77,15 @@ def _raise_many(limits: Thresholds) -> Thresholds:
     return limits.with_default(MANY, min(max(limits[CALLS], MANY.default), _MANY_MAX))
 
 
-def need_revision_6(part: Recording, series: Groups) -> Mask:
-    """Return which series are in small fixtures, in Spring's runners or in Brave's spans."""
+def find_revisions(part: Recording, series: Groups) -> Int64:
+    """Mark the series in Brave's spans, in Spring's runners, and in the small fixtures of tests."""
     attributes = part.requests.attributes
-    if not attributes.has_tests:
-        is_in_runner = attributes.are_of_extension(part.requests.entry[series.first])
-        return is_in_runner | attributes.is_of_brave[series.first]
-    earlier, _keys = find_series(part, part.thresholds.with_default(IN_TESTS, 0))
-    return series.sum(mask_of(earlier.rows, len(part.requests))[series.rows]) == 0
-
-
-def find_revisions(requests: Requests, series: Groups, keys: Keys, limits: Thresholds) -> Int64:
-    """Return the first revision of this rule that finds each series.
-
-    Revision 1 needs 30 fast calls, unless another number is set, and counts none that overlap.
-    It takes every statement with a list or an offset for a batch. Revision 2 does so with every
-    insert of several rows. Revision 3 knows neither operations nor HTTP calls at once, and sees
-    a borrowed statement only as often and as long as it is prepared. Revision 4 needs 10
-    queries at once even from one line, knows pages only by their text, and takes every long list
-    of hidden values for a batch. It knows only the spellings of the conventions, no HTTP
-    calls without a URL, and no method that a test in Java calls.
-    """
-    current, prepared = _raise_many(limits), requests.attributes.prepared
-    in_turn = _are_many_or_slow(requests, series, _count_in_turn(requests, series), current)
-    is_new = (keys.basis == Basis.NONE) | ~requests.is_call[series.first]
-    is_new |= (keys.basis == Basis.URL) & ~in_turn
-    is_newest = _are_at_once_from_one_line(requests, series, keys, current)
-    if is_newest.any():
-        is_newest &= ~_are_long_anywhere(requests, series, keys, current)
-    is_probed = requests.attributes.placeholder_hashes.present[series.first]
-    is_newest[is_probed] |= _test_statements(
-        requests, series, keys, is_probed, statements.are_pages
-    )
-    has_list = keys.text.only(keys.basis == Basis.STATEMENT).matches(statements.may_be_bulk)
-    is_newest[has_list] |= _test_statements(
-        requests, series, keys, has_list, statements.lists_many_categories
-    )
-    is_newest |= requests.are_respelled(series.first)
-    is_newest |= requests.attributes.are_of_extension(requests.entry[series.first])
-    is_newest |= (keys.basis == Basis.NONE) & requests.attributes.method.present[series.first]
-    n_prepared = series.sum(prepared.preparing_ns[series.rows] > 0)
-    is_new |= prepared.borrows[series.first] & (n_prepared < current[MANY])
-    limits = limits.with_default(MANY, _MANY_IN_REVISION_1)
-    _, n_in_turn = requests.cover(series)
-    statement = requests.attributes.statement.take(series.first)
-    was_batch = statement.matches(lambda text: re.search(_BATCH_IN_REVISION_1, text))
-    first = np.where(_are_many_or_slow(requests, series, n_in_turn, limits) & ~was_batch, 1, 2)
-    has_rows = keys.text.only(keys.basis == Basis.STATEMENT).matches(statements.has_rows)
-    has_rows |= _are_marked_as_batches(requests, series)
-    return np.select([is_newest, is_new, has_rows], [5, 4, 3], first)
+    if attributes.has_tests:
+        long_ones, _keys = find_series(part, part.thresholds.with_default(IN_TESTS, 0))
+        is_added = series.sum(mask_of(long_ones.rows, len(part.requests))[series.rows]) == 0
+    else:
+        is_added = attributes.are_of_extension(part.requests.entry[series.first])
+    return np.where(is_added | attributes.is_of_brave[series.first], _REVISION, 1)
 
 
 def _are_many_or_slow(

@@ -54,7 +54,7 @@ from spanproof.topics.requests.n_plus_one.limits import CALLS, IN_TESTS
 from spanproof.topics.requests.n_plus_one.lookups import describe_lookup
 from spanproof.topics.requests.n_plus_one.mappers import describe_mapping
 from spanproof.topics.requests.n_plus_one.rounds import describe_nesting, locate_loops
-from spanproof.topics.requests.n_plus_one.series import find_revisions, find_series, need_revision_6
+from spanproof.topics.requests.n_plus_one.series import find_revisions, find_series
 from spanproof.topics.requests.n_plus_one.widgets import describe_widgets
 from spanproof.topics.requests.wording import name_loops
 
@@ -136,9 +136,6 @@ def _tally_shares(
     requests = part.requests
     shares = _find_shares(part, series, keys, origin_by_row)
     calls, total_of_share = shares.calls, _number_totals(requests, shares)
-    # The first version of this rule that finds each series. An older baseline excuses the others.
-    revision_of_series = find_revisions(requests, series, keys, part.thresholds)
-    revision_of_series[need_revision_6(part, series)] = 6
     totals = tally(  # each column is by share
         requests,
         spans=shares.request,  # by these, a total counts the requests that it affects
@@ -148,7 +145,7 @@ def _tally_shares(
         sizes=(calls.sizes, shares.cost_ns),  # the worst case has most calls, and then most cost
         n_spans=calls.sizes,
         cost_ns=shares.cost_ns,
-        revisions=revision_of_series[shares.series],
+        revisions=find_revisions(part, series)[shares.series],
         located=_find_busiest_lines(requests, calls),  # each share's cost goes to that call's line
     )
     partners = _find_partners(requests, shares, total_of_share)

@@ -1,4 +1,4 @@
-"""How much some origins harm, how many requests suffer that, and which revision finds it.
+"""How much some origins harm, and how many requests suffer that.
 
 causes.py defines the terms.
 """
@@ -35,7 +35,6 @@ def measure_impact(origins: list[Origin], limits: Thresholds) -> Impact:
         requests=tuple(sorted(harmed_requests.items())),
         entered=_list_user_requests(origins, harm, harmed_requests),
         rare_below=_find_rare_limit(origins, limits),
-        revision=_find_revision(origins, harm),
         is_background=all(
             origin.worst.outcome is Outcome.LOST_WORK
             for origin in origins
@@ -96,19 +95,3 @@ def _find_rare_limit(origins: list[Origin], limits: Thresholds) -> int:
 def count_milder(origins: list[Origin], harm: Harm) -> int:
     """Return how many errors do less than this harm, which is their worst."""
     return sum(origin.n_by_harm.total() - origin.n_by_harm[harm] for origin in origins)
-
-
-def _find_revision(origins: list[Origin], harm: Harm) -> int:
-    """Return the first revision of this rule that finds this harm. Older baselines excuse it.
-
-    Revision 2 adds the errors that nearly every request handles, and the calls without an answer.
-    Revision 3 adds the failures that only a sign shows, and 4 the calls that only end with an
-    exception.
-    """
-
-    def find_first(origin: Origin) -> int:
-        if origin.revision > 1:
-            return origin.revision
-        return 2 if origin.worst.outcome is Outcome.CONSTANT or origin.is_unanswered else 1
-
-    return min(find_first(origin) for origin in origins if origin.worst.harm is harm)

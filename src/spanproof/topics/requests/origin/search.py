@@ -110,7 +110,6 @@ class Origin(NamedTuple):
     is_unanswered: bool = False  # the span of `failure` reports no error (unanswered.py)
     funnels: frozenset[tuple[str, int]] = frozenset()  # the lines that its stack trace may skip
     clues: Clues = Clues()  # of the worst span
-    revision: int = 1  # the first of this rule that sees the errors with its worst harm
     after: frozenset[Failure] = frozenset()  # if all are expired calls: those that had waited
     outside: Outside = {}  # noqa: RUF012 - never changed
     phase: Outcome | None = None  # if all belong to a server's start, or to its end (phases.py)
@@ -130,7 +129,6 @@ class Origin(NamedTuple):
             stack_trace=min(self, other, key=lambda origin: origin.worst).stack_trace,
             crash=min(self, other, key=lambda origin: origin.worst).crash,
             clues=min(self, other, key=lambda origin: origin.worst).clues,
-            revision=min((one.worst.harm, one.revision) for one in (self, other))[1],
             after=self.after | other.after if self.after and other.after else frozenset(),
             outside=add_work(self.outside, other.outside),
             worst=min(self.worst, other.worst),
@@ -264,7 +262,6 @@ def list_origins(
     service = requests.service.codes[rows]
     alike = Groups.by(np.arange(rows.size), service, name.codes, errors.callee.codes, *kinds)
     outcomes = find_outcomes(requests, failed, signs, rows, errors.message)
-    revisions = _find_revisions(requests, rows, outcomes.sign)
     is_deadlock = are_errors_of(DEADLOCK, requests, rows)
     lacks_connection = np.isin(rows, find_pool_errors(requests).rows)
     is_first = outcomes.failed_root >= 0
@@ -351,15 +348,9 @@ def list_origins(
                 Sign(outcomes.sign[worst]),
                 remarks.at(worst) if remarks else "",
             ),
-            revision=int(revisions[own[harm == harm.min()]].min()),
             after=frozenset(map(describe_wait, waits.tolist() if waits.min() >= 0 else ())),
             outside=list_work(requests, rows[own], end[own]) if is_outside[own].all() else {},
         )
-
-
-def _find_revisions(requests: Requests, rows: Int32, sign: Signs) -> Integers:
-    """For these origins: the first revision of the rule that knows of their failure."""
-    return np.select([requests.attributes.ends_in_exception[rows], sign != Sign.NONE], [4, 3], 1)
 
 
 def _replace_texts(texts: Texts, chosen: Mask, others: Texts) -> Texts:

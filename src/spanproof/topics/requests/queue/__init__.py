@@ -69,7 +69,6 @@ def _take_over(line: Finding, slots: Finding) -> Finding:
         identity=line.identity,
         evidence=line.evidence | slots.evidence,
         operations=line.operations,
-        impact=slots.impact._replace(revision=line.impact.revision),
     )
 
 

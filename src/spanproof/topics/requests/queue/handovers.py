@@ -47,7 +47,6 @@ SHARE: Final = Threshold(
     "slot-wait-share", 0.25, "those waits as a share of waiting for and holding the slots", most=1
 )
 _CROWDED: Final = 0.45  # of the long waits
-_REVISION: Final = 2  # the next one joins the spans of one query
 _RELEASES: Final = [f"released_{nth}" for nth in range(N_RELEASES)]
 
 
@@ -221,7 +220,6 @@ def _tally_stretch(demands: Demands, rows: Columns, own: Int32) -> Tally:
         lambda members: Cases.of(columns.take(members)),
         sizes=(lost,),
         cost_ns=lost,
-        revisions=_REVISION + cases["has_steps"],
     )
 
 

@@ -61,7 +61,7 @@ class RaceFindings:
                 "last_handover": self._handover(event, earlier),
                 **more,
             },
-            impact=Impact(revision=max(revision, 2 if variable else 1)),
+            impact=Impact(revision=revision),
         )
 
     def schedule(self, event: int, until: Int32) -> dict[str, dict[str, int]]:
