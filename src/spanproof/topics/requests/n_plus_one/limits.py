@@ -14,10 +14,7 @@ TIME: Final = Threshold("n-plus-one-ms", 50.0, "total duration of those calls")
 SHARE: Final = Threshold(
     "n-plus-one-share", 0.2, "share of the request that those calls take", most=1
 )
-MANY: Final = Threshold(
-    "n-plus-one-many", 10, "calls that are reported even if they are fast; unless it is set, it "
-    "rises with n-plus-one-calls, up to 30", 2,
-)  # fmt: skip
+MANY: Final = Threshold("n-plus-one-many", 10, "calls that are reported even if they are fast", 2)
 AT_ONCE: Final = Threshold(
     "n-plus-one-at-once",
     30,

@@ -36,10 +36,8 @@ from spanproof.topics.requests.n_plus_one.limits import (
 from spanproof.topics.requests.n_plus_one.mappers import are_at_start, are_batched
 from spanproof.topics.requests.n_plus_one.operations import find_operations
 from spanproof.topics.requests.n_plus_one.relations import are_of_test_code
-from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
+from spanproof.vocabulary.thresholds import MS, Thresholds
 
-_FROM_ONE_LINE: Final = Threshold("from-one-line", 5, "queries at once; it follows the others")
-_MANY_MAX: Final = 30
 _HTTP_AT_ONCE: Final = 24
 _REVISION: Final = 6
 _COMPARED_MAX: Final = 20  # different statements of a series, which suffice to refuse an excuse
@@ -51,7 +49,7 @@ _BULK: Final = (  # a word at the start or the end of an operation
 
 def find_series(part: Recording, limits: Thresholds | None = None) -> tuple[Groups, Keys]:
     """Return the calls of each series, by their start, and its key."""
-    requests, limits = part.requests, _raise_many(limits or part.thresholds)
+    requests, limits = part.requests, limits or part.thresholds
     least = min(limits[CALLS], limits[MANY], limits[AT_ONCE])
     series, keys = group_calls(requests, least)
     is_vague = keys.basis == Basis.NONE
@@ -69,12 +67,6 @@ def find_series(part: Recording, limits: Thresholds | None = None) -> tuple[Grou
         series = revise_series(requests, series, least, limits[IN_TESTS])
         keys = find_keys(requests, series.first, as_calls=True)
     return series, keys
-
-
-def _raise_many(limits: Thresholds) -> Thresholds:
-    """Whoever sets the number of fast calls also sets it for those at once from one line."""
-    limits = limits.with_default(_FROM_ONE_LINE, limits.with_default(MANY, limits[CALLS])[MANY])
-    return limits.with_default(MANY, min(max(limits[CALLS], MANY.default), _MANY_MAX))
 
 
 def find_revisions(part: Recording, series: Groups) -> Int64:
@@ -123,7 +115,8 @@ def _are_at_once_from_one_line(
     lines = requests.by_start(
         Groups.by(own.rows, own.number, *line, *attributes.identify_databases(own.rows))
     )
-    is_loop = lines.sizes >= limits[_FROM_ONE_LINE]
+    # They need no more than slow calls do, unless the number of fast calls is set.
+    is_loop = lines.sizes >= limits.with_default(MANY, limits[CALLS])[MANY]
     is_loop &= 2 * lines.count_distinct(attributes.values_hash.codes[lines.rows]) > lines.sizes
     is_loop &= requests.cover(lines)[1] < lines.sizes  # some overlap
     return series.sum(mask_of(lines.first[is_loop], len(requests))[series.rows]) > 0
