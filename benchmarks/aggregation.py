@@ -14,7 +14,7 @@ import numba
 import numpy as np
 from measuring import Ratio, cpu, row
 
-from spanproof.topics.metrics.api import aggregate
+from spanproof.metrics import aggregate
 from spanproof.topics.metrics.vectors import simd_width
 
 VALUES = 100_000_000
@@ -125,8 +125,8 @@ def histograms(_n_spans: int, repeats: int) -> None:
     from spanproof.formats.otlp.protobuf_reader import decode_metrics
     from spanproof.formats.otlp.wire import Wire
     from spanproof.topics.metrics import exponential
-    from spanproof.topics.metrics.api import Exponential
     from spanproof.topics.metrics.distributions import Histograms
+    from spanproof.topics.metrics.exponential import Exponential
 
     rng = np.random.default_rng(3)
     message, values = MetricsData(), []

@@ -20,7 +20,7 @@ TOLD, SLOW_TOLD = 1_000_000, 5_000
 
 def ours() -> float:
     """Seconds of a step."""
-    from spanproof.topics.machines.turing.api import parse, run
+    from spanproof.machines.turing import parse, run
 
     machine = parse(CHAMPION)
     found = []
@@ -32,7 +32,7 @@ def ours() -> float:
 def theirs() -> float:
     from automata.tm.dtm import DTM
 
-    from spanproof.topics.machines.turing.api import parse
+    from spanproof.machines.turing import parse
 
     machine = parse(CHAMPION)
     transitions: dict[str, dict[str, tuple[str, str, str]]] = {}
@@ -64,8 +64,8 @@ def engine(_n_spans: int, repeats: int) -> None:
 
 def in_columns() -> float:
     """Seconds of a configuration."""
+    from spanproof.machines.turing import parse
     from spanproof.topics.machines.turing.answer import answer
-    from spanproof.topics.machines.turing.api import parse
     from spanproof.topics.machines.turing.spans import trace_of
 
     found = answer(CHAMPION, parse(CHAMPION), max_steps=TOLD - 1)

@@ -14,7 +14,7 @@ MACHINES = {  # what they are, and steps of them that are counted
 
 
 def universal(_n_spans: int, repeats: int) -> None:
-    from spanproof.topics.machines.turing.api import parse
+    from spanproof.machines.turing import parse
     from spanproof.topics.machines.turing.configuration import initial
     from spanproof.topics.machines.turing.stepping import Stepper
     from spanproof.topics.machines.universal import encode, fetches, simulate, widths

@@ -32,6 +32,7 @@ def page() -> str:
         "Stores": ["topics.stores", "runtime.stores", "history"],
         "Theory": [name.removeprefix("spanproof.") for name in border["forbidden_modules"]],
         "Shared by all areas": ["cli", "kernels"],
+        "Modules of the Python API": ["emit", "ingest", "machines", "metrics", "processes"],
     }
     order = [name for layer in layers["layers"] for name in layer.split(" | ")]
     placed = [f"{name}." for name in {"__main__"}.union(*areas.values())]
@@ -42,8 +43,7 @@ def page() -> str:
     for area, names in areas.items():
         names.sort(key=lambda name: (order.index(name.partition(".")[0]), name))
         text += f"\n## {area}\n\n" + "".join(line for name in names for line in _describe(name))
-    old_paths = ", ".join(f"`{_spell_path(name)}`" for name in layers["exhaustive_ignores"])
-    return f"{text}\n## Released import paths\n\nThese only re-export names: {old_paths}.\n"
+    return text
 
 
 def _list_parts(name: str) -> list[str]:

@@ -38,8 +38,9 @@ def metrics() -> str:
 
 def pram() -> str:
     """A program on a model that forbids what it does, for the page that explains both."""
+    from spanproof.machines.pram import Model
     from spanproof.topics.machines.pram.answer import played
-    from spanproof.topics.machines.pram.api import PROGRAMS, Model
+    from spanproof.topics.machines.pram.programs import PROGRAMS
     from spanproof.topics.machines.pram.svg import svg
 
     return svg(played(PROGRAMS["prefix-sum"], [8], model=Model.EREW)[1])

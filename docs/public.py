@@ -1,6 +1,6 @@
 """Which modules and names are public, and which page of the reference describes them.
 
-Everything that the manual or an example imports is public, and so is every released path.
+Everything that the manual or an example imports is public, with the types that go with it.
 tests/whole/test_reference.py checks this table against them.
 A module's names are its `__all__`, unless they are listed here.
 """
@@ -21,7 +21,16 @@ class Page(NamedTuple):
 
 
 PAGES: Final = {
-    "python.md": Page("Python API", {"": ALL, "cli": "main"}),
+    "python.md": Page(
+        "Python API",
+        {
+            "": ALL,
+            "cli": "main",
+            "history": "NIL History Operation Outcome history_of",
+            "metrics": ALL,
+            "ingest.mapping": ALL,
+        },
+    ),
     "python-testing.md": Page("Python API: pytest", {"testing": ALL}),
     "python-recording.md": Page(
         "Python API: Threads and tasks",
@@ -40,59 +49,19 @@ PAGES: Final = {
         "Python API: Runtime and framework classes",
         {"runtime": ALL, "framework": ALL},
     ),
-    "python-traces.md": Page(
-        "Python API: Order, clocks and metrics",
-        {
-            "order": ALL,
-            "order.edges": "Edges",
-            "order.relations": "Relation",
-            "order.skew": ALL,
-            "order.critical": ALL,
-            "metrics": ALL,
-            "parallelism": "",
-            "table.mixed": "Mixed",
-            "ingest": "",
-            "ingest.mapping": "read_names renamed",
-        },
-    ),
-    "python-checks.md": Page(
-        "Python API: Histories and single checks",
-        {
-            "history": ALL,
-            "check.consistency": "Budget decide",
-            "check.causality": "judge",
-            "check.log": "judge",
-            "check.concurrency.deadlock": "judge",
-            "check.concurrency.race": "judge",
-            "pipeline": "Threads check convert draw read read_mixed",
-        },
-    ),
     "python-machines.md": Page(
         "Python API: Machines and meta-tracing",
         {
             "machines.turing": ALL,
-            "runtime.turing": "TuringMachineTracer",
+            "runtime.turing": ALL,
             "machines.deciders": ALL,
-            "machines.deciders.certificates": (
-                "BackwardReasoning Bouncer Cycle Halves Neighbourhoods TranslatedCycle"
-            ),
-            "machines.universal": ALL,
+            "machines.deciders.certificates": ALL,
             "machines.pram": ALL,
             "emit.meta": ALL,
-            "emit.meta.self_reference": "Described Refutation Refuted refute",
+            "emit.meta.self_reference": ALL,
         },
     ),
-    "python-processes.md": Page(
-        "Python API: Process algebra",
-        {
-            "processes": ALL,
-            "topics.processes.cspm.script": "Script",
-            "topics.processes.lts.columns": "Lts",
-            "topics.processes.refinement.checks": (
-                "deadlock_free deterministic divergence_free has_trace refines"
-            ),
-        },
-    ),
+    "python-processes.md": Page("Python API: Process algebra", {"processes": ALL}),
     "python-protocols.md": Page(
         "Python API: Protocols and nodes",
         {
@@ -101,7 +70,6 @@ PAGES: Final = {
             "runtime.nodes": ALL,
             "runtime.nodes.addresses": "Address LOOPBACK",
             "runtime.nodes.proxy": "Proxy",
-            "experiments.cap.measures": "measured",
         },
     ),
 }

@@ -41,43 +41,22 @@ PURPOSES: Final = {
     "[causal order](../order.md). The package also re-exports traced locks and other primitives.",
     "framework": "One class for each kind of concurrent or distributed system, as a thin layer "
     "over the runtime and the checks. See [the theory](../theory.md).",
-    "order": "The happens-before relation between spans: its edges, reachability and cycles. See "
-    "[causal order](../order.md).",
-    "order.edges": "The edges from which a causal order is built.",
-    "order.relations": "The [kinds of edges](edges.md).",
-    "order.skew": "Find the clock offsets that fit a set of spans, or prove that none fit. See "
-    "[clock skew](../clocks.md).",
-    "order.critical": "Critical paths, slack, drag and what-if estimates. See "
-    "[latency](../latency.md).",
     "metrics": "Aggregate metrics into totals, rates and quantiles. See [metrics](../metrics.md).",
-    "parallelism": "This path can be imported for compatibility with earlier releases.",
-    "table.mixed": "The traces, metrics and logs that were read together.",
-    "ingest": "This package contains only `spanproof.ingest.mapping`.",
     "ingest.mapping": "Map your own span and attribute names to those of the conventions. See "
     "[configuration](configuration.md).",
     "history": "Histories of operations on shared objects: what each client requested, and the "
     "response that it received. See [consistency](../consistency.md).",
-    "check.consistency": "Decide whether a history satisfies a consistency level.",
-    "check.causality": "Run only the `causality` check.",
-    "check.log": "Run only the `log` check.",
-    "check.concurrency.deadlock": "Run only the `deadlock` check.",
-    "check.concurrency.race": "Run only the `race` check.",
-    "pipeline": "Import paths that are kept for compatibility with earlier releases.",
     "machines.turing": "Define, load and run Turing machines. See [machines](../machines.md).",
     "runtime.turing": "Trace a running Turing machine, with a span for each configuration.",
     "machines.deciders": "Try to prove that a Turing machine never halts.",
     "machines.deciders.certificates": "The kinds of proof that a Turing machine never halts when "
     "it starts on a blank tape.",
-    "machines.universal": "A universal Turing machine, and the encoding of the machines it runs.",
     "machines.pram": "Simulate a parallel random-access machine (PRAM).",
     "emit.meta": "Trace the operations of a tracer.",
     "emit.meta.self_reference": "Refute a predicate that claims to know what any program will "
     "trace, by running a program on which it is wrong.",
     "processes": "Load a process, then compare, check or minimise it. See "
     "[transition systems](../lts.md).",
-    "topics.processes.cspm.script": "The values, processes and assertions of a CSPm script.",
-    "topics.processes.lts.columns": "A labelled transition system, stored as arrays.",
-    "topics.processes.refinement.checks": "The assertions of CSP. See [refinement](../refine.md).",
     "protocols": "Write consensus, commit, broadcast and replication protocols as state machines. "
     "See [the simulator](../simulate.md).",
     "protocols.paxos.synod": "The messages of single-decree Paxos.",
@@ -85,8 +64,6 @@ PURPOSES: Final = {
     "runtime.nodes.addresses": "Node addresses: `HOST:PORT`, or only a port for the loopback "
     "interface.",
     "runtime.nodes.proxy": "A TCP proxy that can cut the link between two nodes.",
-    "experiments.cap.measures": "Compute availability, latency, staleness and lost writes from "
-    "clients' spans. See [CAP and FLP](../cap-flp.md).",
 }
 
 
@@ -107,9 +84,7 @@ def page(file: str, describe: Callable[[str, list[str]], str] = _listed) -> str:
     if "" in public.PAGES[file].modules:
         text += _overview()
     for path, names in public.modules(file).items():
-        text += f"\n## {path}\n\n{PURPOSES[path.partition('.')[2]]}\n"
-        if names:
-            text += f"\n{describe(path, names)}"
+        text += f"\n## {path}\n\n{PURPOSES[path.partition('.')[2]]}\n\n{describe(path, names)}"
     return text
 
 
@@ -126,8 +101,8 @@ def _overview() -> str:
         if "" not in each.modules
     )
     return (
-        "\nThis page describes the top-level package, and the pages below describe the other "
-        "public modules.\nA name that is on none of these pages may change in any release.\n\n"
+        "\nThis page describes the modules that read and check traces, and the pages below "
+        "describe the others.\nA name that is on none of these pages may change in any release.\n\n"
         + table(("page", "modules of `spanproof`"), rows)
         + f"\n## Options\n\n{inspect.getdoc(Options)}\n"
         + f"\n{inspect.getdoc(Scaling)}\n"

@@ -30,7 +30,6 @@ if "".join(sys.orig_argv[-len(sys.argv) :][:1]).rpartition("/")[2] == "spanproof
     sys.excepthook = _end
 
 from importlib import import_module
-from types import ModuleType
 from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.version import VERSION
@@ -52,7 +51,8 @@ if TYPE_CHECKING:
     from spanproof.report.run import check
     from spanproof.report.why.run import why
     from spanproof.rules.check import Check
-    from spanproof.runtime import CausalConsistencyTracker, LamportClock, VectorClock
+    from spanproof.runtime.causal import CausalConsistencyTracker
+    from spanproof.runtime.vector_clock import LamportClock, VectorClock
     from spanproof.table import Table
     from spanproof.table.mixed import Mixed
     from spanproof.topics.causality.diff.answer import diff
@@ -73,14 +73,14 @@ __version__: Final = VERSION
 _HOME: Final = {
     "Budget": "spanproof.topics.stores.decision",
     "CODES": "spanproof.topics.registry",
-    "CausalConsistencyTracker": "spanproof.runtime",
+    "CausalConsistencyTracker": "spanproof.runtime.causal",
     "Check": "spanproof.rules.check",
     "Code": "spanproof.findings",
     "EventOrder": "spanproof.order.event_order",
     "Filter": "spanproof.formats.filter",
     "Finding": "spanproof.findings",
     "Judgement": "spanproof.findings",
-    "LamportClock": "spanproof.runtime",
+    "LamportClock": "spanproof.runtime.vector_clock",
     "LimitError": "spanproof.errors",
     "Mixed": "spanproof.table.mixed",
     "Monitor": "spanproof.topics.monitors.monitor",
@@ -96,7 +96,7 @@ _HOME: Final = {
     "Threads": "spanproof.recording.assumptions",
     "TraceError": "spanproof.errors",
     "UsageError": "spanproof.errors",
-    "VectorClock": "spanproof.runtime",
+    "VectorClock": "spanproof.runtime.vector_clock",
     "Verdict": "spanproof.findings",
     "Violation": "spanproof.topics.monitors.monitor",
     "build": "spanproof.order",
@@ -176,19 +176,3 @@ def __getattr__(name: str) -> Any:
 
 def __dir__() -> list[str]:
     return sorted(__all__)
-
-
-class _Root(ModuleType):
-    """Keeps `check` the function: importing the face of that name would put its module here."""
-
-    @property
-    def check(self) -> Any:
-        return globals().get("check") or __getattr__("check")
-
-    @check.setter
-    def check(self, value: Any) -> None:
-        if not isinstance(value, ModuleType):
-            globals()["check"] = value
-
-
-sys.modules[__name__].__class__ = _Root

@@ -1,10 +1,6 @@
-"""An import path for `spanproof.topics.metrics.api`, kept for compatibility."""
+"""Aggregate metrics into totals, rates and quantiles."""
 
-from typing import TYPE_CHECKING
+from spanproof.topics.metrics.aggregates import Aggregates, aggregate
+from spanproof.topics.metrics.aggregator import SimdMetricAggregator
 
-from spanproof.released import face
-
-if TYPE_CHECKING:
-    from spanproof.topics.metrics.api import *  # noqa: F403 - a face
-
-face(__name__, "topics.metrics.api")
+__all__ = ["Aggregates", "SimdMetricAggregator", "aggregate"]

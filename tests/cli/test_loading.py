@@ -10,7 +10,7 @@ from spanproof.cli import main
 
 PROGRAM = """\
 from dataclasses import replace
-from spanproof.machines.pram import PROGRAMS
+from spanproof.topics.machines.pram.programs import PROGRAMS
 
 def dividing(i, n):
     (a,) = yield (i,)

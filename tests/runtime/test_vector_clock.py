@@ -32,15 +32,14 @@ from spanproof.errors import LimitError, SpanproofError, TraceError, UsageError
 from spanproof.findings import Verdict
 from spanproof.runtime import (
     CausalConsistencyTracker,
-    CausalProcess,
-    LamportClock,
     Missing,
     Stamp,
     VectorClock,
     VectorClockPropagator,
 )
-from spanproof.runtime.delivery import GAPS_MAX, _Numbers
+from spanproof.runtime.delivery import GAPS_MAX, CausalProcess, _Numbers
 from spanproof.runtime.propagation import DROPPED, clock_of, stamp_of, with_clock, with_stamp
+from spanproof.runtime.vector_clock import LamportClock
 from spanproof.vocabulary.clock_text import COUNT_MAX, NODES_MAX
 
 MAX = 2**63 - 1

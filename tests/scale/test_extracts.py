@@ -19,7 +19,7 @@ from spanproof.protocols.catalogue import protocol
 from spanproof.scale.rounds import MEMORY_PER_BYTE
 from spanproof.simulation.traces import table_of
 from spanproof.topics.machines.pram.answer import played
-from spanproof.topics.machines.pram.api import PROGRAMS
+from spanproof.topics.machines.pram.programs import PROGRAMS
 from spanproof.topics.machines.turing.line import parse
 from spanproof.topics.machines.turing.spans import trace_of
 from spanproof.vocabulary.consensus import CLUSTER

@@ -6,7 +6,8 @@ from itertools import chain
 
 from hypothesis import strategies as st
 
-from spanproof.topics.machines.turing.api import Answer, Machine, Transition, run
+from spanproof.machines.turing import Machine, Transition, run
+from spanproof.topics.machines.turing.engine import Answer
 from spanproof.vocabulary import turing as names
 
 

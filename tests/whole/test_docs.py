@@ -83,15 +83,6 @@ def test_the_package_docstring_runs(tmp_path: Path, monkeypatch: pytest.MonkeyPa
     assert doctest.testmod(spanproof).failed == 0
 
 
-def test_check_is_the_function_whatever_was_imported_before() -> None:
-    import_module("spanproof.topics.causality.structure.judge")
-    assert spanproof.check is import_module("spanproof.report.run").check
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(spanproof, "check", len)
-        assert spanproof.check is len
-    assert spanproof.check is import_module("spanproof.report.run").check
-
-
 # -- the generated reference
 
 

@@ -1,8 +1,7 @@
-"""The Python reference has every module and name that the manual, an example or a release shows."""
+"""The Python reference has every module and name that the manual or an example shows."""
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Iterator
 from importlib import import_module
@@ -56,14 +55,6 @@ def shown() -> Iterator[tuple[str, str]]:
         if file.name == "systems.md":
             mentioned += [f"spanproof.{call}" for call in re.findall(r"`([a-z]\w+\.[\w.]+)`", text)]
         yield from filter(None, map(divided, mentioned))
-    for file in (ROOT / "tests/data/released").glob("*.json"):
-        release = json.loads(file.read_text("utf-8"))
-        yield from ((path, "") for path in release["modules"])
-        yield from (tuple(place.split(":")) for place in release["api"])
-    for file in PACKAGE.rglob("*.py"):
-        if "\nface(__name__" in file.read_text("utf-8"):
-            parts = file.relative_to(PACKAGE.parent).with_suffix("").parts
-            yield ".".join(parts).removesuffix(".__init__"), ""
 
 
 def test_all_that_is_shown_is_in_the_reference() -> None:

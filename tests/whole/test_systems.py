@@ -42,7 +42,7 @@ SYSTEMS = [
     System(
         "3.1.3",
         "1.2 universal machine",
-        ["machines.universal.simulate"],
+        ["topics.machines.universal.simulate"],
         "spanproof run universal 1RB1LB_1LA1RZ",
     ),
     System(
@@ -57,7 +57,7 @@ SYSTEMS = [
         ["emit.meta.self_reference.refute"],
         "spanproof run self-reference examples/machines/predicates.py:simulates",
     ),
-    System("3.4.1", "1.3 PRAM", ["machines.pram.play"], "spanproof run pram prefix-sum"),
+    System("3.4.1", "1.3 PRAM", ["machines.pram.run"], "spanproof run pram prefix-sum"),
     System(
         "3.2.1",
         "2.1 CCS",

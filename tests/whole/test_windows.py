@@ -25,7 +25,7 @@ from spanproof.experiments.trials import trial
 from spanproof.protocols.catalogue import HOMES, protocol
 from spanproof.simulation.traces import table_of
 from spanproof.topics.machines.pram.answer import played
-from spanproof.topics.machines.pram.api import PROGRAMS
+from spanproof.topics.machines.pram.programs import PROGRAMS
 from spanproof.topics.machines.turing.line import parse
 from spanproof.topics.machines.turing.spans import trace_of
 from spanproof.vocabulary import concurrency as names

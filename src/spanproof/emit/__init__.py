@@ -1,10 +1,5 @@
-"""An import path for `spanproof.runtime.recorder`, kept for compatibility."""
+"""Record spans inside your program, with little overhead."""
 
-from typing import TYPE_CHECKING
+from spanproof.runtime.recorder import Recorder
 
-from spanproof.released import face
-
-if TYPE_CHECKING:
-    from spanproof.runtime.recorder import *  # noqa: F403 - a face
-
-face(__name__, "runtime.recorder")
+__all__ = ["Recorder"]

@@ -1,1 +1,1 @@
-"""Contains a compatibility path for `spanproof.recording.names`. File readers are in `formats`."""
+"""Prepare spans for the checks, from Python. The readers of files are in `formats`."""

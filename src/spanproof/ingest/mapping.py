@@ -1,10 +1,5 @@
-"""An import path for `spanproof.recording.names`, kept for compatibility."""
+"""Map your own span and attribute names to those of the conventions."""
 
-from typing import TYPE_CHECKING
+from spanproof.recording.names import read_names, renamed
 
-from spanproof.released import face
-
-if TYPE_CHECKING:
-    from spanproof.recording.names import *  # noqa: F403 - a face
-
-face(__name__, "recording.names")
+__all__ = ["read_names", "renamed"]

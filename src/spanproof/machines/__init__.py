@@ -1,1 +1,1 @@
-"""Holds released paths of `spanproof.topics.machines`."""
+"""Turing machines, proofs that they never halt, and the PRAM, for use from Python."""

@@ -1,10 +1,6 @@
-"""An import path for `spanproof.topics.machines.pram.api`, kept for compatibility."""
+"""Simulate a parallel random-access machine (PRAM)."""
 
-from typing import TYPE_CHECKING
+from spanproof.topics.machines.pram.machine import Model, Processor, run
+from spanproof.topics.machines.pram.program import Program
 
-from spanproof.released import face
-
-if TYPE_CHECKING:
-    from spanproof.topics.machines.pram.api import *  # noqa: F403 - a face
-
-face(__name__, "topics.machines.pram.api")
+__all__ = ["Model", "Processor", "Program", "run"]

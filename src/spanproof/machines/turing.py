@@ -1,10 +1,7 @@
-"""An import path for `spanproof.topics.machines.turing.api`, kept for compatibility."""
+"""Define, load and run Turing machines."""
 
-from typing import TYPE_CHECKING
+from spanproof.topics.machines.turing.engine import Result, run
+from spanproof.topics.machines.turing.line import parse
+from spanproof.topics.machines.turing.machine import Machine, Transition
 
-from spanproof.released import face
-
-if TYPE_CHECKING:
-    from spanproof.topics.machines.turing.api import *  # noqa: F403 - a face
-
-face(__name__, "topics.machines.turing.api")
+__all__ = ["Machine", "Result", "Transition", "parse", "run"]

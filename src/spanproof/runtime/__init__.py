@@ -21,23 +21,21 @@ if TYPE_CHECKING:
     from spanproof.runtime.causal import CausalConsistencyTracker
     from spanproof.runtime.channels import Channel, Topic
     from spanproof.runtime.consensus import PaxosTracer, RaftTracer
-    from spanproof.runtime.delivery import CausalProcess, Delivery, Missing, Record, Stamp
+    from spanproof.runtime.delivery import Delivery, Missing, Record, Stamp
     from spanproof.runtime.instrumentation import instrument, uninstrument
     from spanproof.runtime.memory import TracedCell, TracedDict, TracedList
     from spanproof.runtime.pi import PiCalculusContext
     from spanproof.runtime.propagation import VectorClockPropagator
     from spanproof.runtime.recorder import Recorder
-    from spanproof.runtime.vector_clock import LamportClock, VectorClock
+    from spanproof.runtime.vector_clock import VectorClock
 
 __all__ = [
     "Actor",
     "ActorSystem",
     "CausalConsistencyTracker",
-    "CausalProcess",
     "Channel",
     "Child",
     "Delivery",
-    "LamportClock",
     "Missing",
     "PaxosTracer",
     "PiCalculusContext",
@@ -61,11 +59,9 @@ _LATER: Final = {  # name: the module here that has it
     "Actor": "actors",
     "ActorSystem": "actors",
     "CausalConsistencyTracker": "causal",
-    "CausalProcess": "delivery",
     "Channel": "channels",
     "Child": "actors",
     "Delivery": "delivery",
-    "LamportClock": "vector_clock",
     "Missing": "delivery",
     "PaxosTracer": "consensus",
     "PiCalculusContext": "pi",

@@ -1,10 +1,5 @@
-"""An import path for `spanproof.topics.machines.turing.live`, kept for compatibility."""
+"""Trace a running Turing machine, with a span for each configuration."""
 
-from typing import TYPE_CHECKING
+from spanproof.topics.machines.turing.live import TuringMachineTracer
 
-from spanproof.released import face
-
-if TYPE_CHECKING:
-    from spanproof.topics.machines.turing.live import *  # noqa: F403 - a face
-
-face(__name__, "topics.machines.turing.live")
+__all__ = ["TuringMachineTracer"]

@@ -14,6 +14,7 @@ from tests.support.shared import rows_in, shared, shared_cases
 from tests.support.turing_worlds import machines, machines_with_inputs
 
 from spanproof import UsageError
+from spanproof.machines.turing import Result, parse
 from spanproof.topics.machines.deciders import Effort, as_fields, decide, find, proves
 from spanproof.topics.machines.deciders import search as finding
 from spanproof.topics.machines.deciders.census import leaves, take
@@ -25,8 +26,8 @@ from spanproof.topics.machines.deciders.certificates import (
     Neighbourhoods,
     TranslatedCycle,
 )
-from spanproof.topics.machines.turing.api import Result, parse, resume
 from spanproof.topics.machines.turing.configuration import initial
+from spanproof.topics.machines.turing.engine import resume
 
 pytestmark = pytest.mark.kernels
 

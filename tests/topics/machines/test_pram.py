@@ -16,6 +16,7 @@ from tests.support.properties import examples
 import spanproof
 from spanproof import LimitError, UsageError
 from spanproof.formats.otlp.protobuf_writer import encode
+from spanproof.machines.pram import Model, run
 from spanproof.order import build
 from spanproof.recording import Recording
 from spanproof.recording.conversion import write_traces
@@ -23,8 +24,9 @@ from spanproof.table import Table
 from spanproof.table.building import attributes
 from spanproof.table.values import python_value
 from spanproof.topics.machines.pram.answer import played
-from spanproof.topics.machines.pram.api import PROGRAMS, Model, play, run
 from spanproof.topics.machines.pram.judge import judge
+from spanproof.topics.machines.pram.program import play
+from spanproof.topics.machines.pram.programs import PROGRAMS
 from spanproof.topics.machines.pram.spans import trace_of
 from spanproof.topics.machines.pram.svg import svg
 from spanproof.vocabulary import pram as names

@@ -13,9 +13,11 @@ from tests.support.properties import examples
 from tests.support.turing_worlds import machines, machines_with_inputs
 
 from spanproof import TraceError, UsageError
+from spanproof.machines.turing import Machine, Transition, parse, run
 from spanproof.topics.machines.turing import yaml_table
-from spanproof.topics.machines.turing.api import Machine, Transition, parse, print_line, resume, run
 from spanproof.topics.machines.turing.configuration import initial
+from spanproof.topics.machines.turing.engine import resume
+from spanproof.topics.machines.turing.line import print_line
 
 pytestmark = pytest.mark.kernels
 

@@ -8,9 +8,9 @@ from hypothesis import strategies as st
 from tests.support.properties import examples
 from tests.support.turing_worlds import machines_with_inputs
 
+from spanproof.machines.turing import parse, run
 from spanproof.topics.machines.turing.acceleration import accelerate
 from spanproof.topics.machines.turing.answer import machines
-from spanproof.topics.machines.turing.api import parse, run
 
 # Steps and symbols: H. Marxen's and P. Michel's lists of busy beaver competitions.
 PUBLISHED = {

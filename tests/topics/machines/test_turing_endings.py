@@ -11,9 +11,9 @@ from opentelemetry.trace import set_span_in_context
 from tests.support.properties import examples
 from tests.support.turing_worlds import machines_with_inputs, ran, span_rows
 
+from spanproof.machines.turing import parse
 from spanproof.recording import Recording
 from spanproof.runtime import Recorder
-from spanproof.topics.machines.turing.api import parse
 from spanproof.topics.machines.turing.judge import judge
 from spanproof.topics.machines.turing.spans import trace_of
 from spanproof.vocabulary import turing as names

@@ -10,11 +10,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from spanproof import UsageError
+from spanproof.machines.turing import parse
 from spanproof.topics.machines.complexity import report
 from spanproof.topics.machines.complexity.answer import complexity, words_of
 from spanproof.topics.machines.complexity.growth import CLASSES, growth
 from spanproof.topics.machines.turing.answer import machines
-from spanproof.topics.machines.turing.api import parse
 
 LENGTHS = range(1, 25)
 MACHINES = {  # time, and T(n); space

@@ -15,9 +15,9 @@ from tests.support.properties import examples
 from tests.support.turing_worlds import machines_with_inputs, ran
 
 from spanproof import UsageError
+from spanproof.machines.turing import Machine, Transition, parse
 from spanproof.topics.machines.turing import diagram as turing_diagram
 from spanproof.topics.machines.turing import tape as turing_tape
-from spanproof.topics.machines.turing.api import Machine, Transition, parse
 from spanproof.topics.machines.turing.pictures import diagram, picture
 from spanproof.topics.machines.turing.tape import png
 

@@ -12,10 +12,10 @@ from tests.support.turing_worlds import machines_with_inputs, ran, span_rows
 
 from spanproof import UsageError, build
 from spanproof.errors import LimitError
+from spanproof.machines.turing import Machine, Transition, parse
 from spanproof.recording import Recording
 from spanproof.runtime.recorder import Recorder
 from spanproof.table.values import python_value
-from spanproof.topics.machines.turing.api import Machine, Transition, parse
 from spanproof.topics.machines.turing.judge import judge
 from spanproof.topics.machines.turing.live import TuringMachineTracer
 from spanproof.topics.machines.turing.runs import runs_of

@@ -15,9 +15,11 @@ from tests.support.properties import count_examples, examples
 from tests.support.turing_worlds import machines_with_inputs
 
 from spanproof import TraceError
+from spanproof.machines.turing import parse, run
 from spanproof.topics.machines.turing import yaml_table
-from spanproof.topics.machines.turing.api import Arrays, parse, resume, run
 from spanproof.topics.machines.turing.configuration import initial
+from spanproof.topics.machines.turing.engine import resume
+from spanproof.topics.machines.turing.machine import Arrays
 from spanproof.topics.machines.turing.stepping import Stepper
 from spanproof.topics.machines.universal import UNIVERSAL, decode, encode, fetches, simulate, widths
 from spanproof.topics.machines.universal.assembler import assemble

@@ -13,9 +13,9 @@ from numpy.testing import assert_array_equal
 from tests.oracles import metrics as plain
 
 from spanproof.errors import UsageError
+from spanproof.metrics import SimdMetricAggregator, aggregate
 from spanproof.topics.metrics import tree, vectors
 from spanproof.topics.metrics.aggregator import FUNCTIONS, one_by_one
-from spanproof.topics.metrics.api import SimdMetricAggregator, aggregate
 
 pytestmark = pytest.mark.kernels
 

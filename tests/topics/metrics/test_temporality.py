@@ -8,8 +8,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from spanproof.errors import UsageError
-from spanproof.topics.metrics.api import timeline, to_cumulative, to_delta
-from spanproof.topics.metrics.temporality import CUMULATIVE, DELTA
+from spanproof.topics.metrics.temporality import (
+    CUMULATIVE,
+    DELTA,
+    timeline,
+    to_cumulative,
+    to_delta,
+)
 
 # A busy machine is no fault.
 

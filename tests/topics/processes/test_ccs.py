@@ -10,7 +10,7 @@ from tests.support.properties import examples
 
 from spanproof.errors import SpanproofError
 from spanproof.findings.verdicts import Verdict
-from spanproof.topics.processes.api import Bounds, equivalent, load, refines, satisfies
+from spanproof.processes import Bounds, equivalent, load, refines, satisfies
 from spanproof.topics.processes.ccs.parser import parse_program, parse_term
 from spanproof.topics.processes.ccs.process import CcsProcess
 from spanproof.topics.processes.logic.playing import play

@@ -13,7 +13,7 @@ from tests.support.properties import examples
 
 from spanproof.errors import SpanproofError
 from spanproof.findings.verdicts import Verdict
-from spanproof.topics.processes.api import load, satisfies
+from spanproof.processes import load, satisfies
 from spanproof.topics.processes.logic import formulas
 from spanproof.topics.processes.logic.parser import parse
 from spanproof.topics.processes.lts.aut import write_aut

@@ -8,12 +8,13 @@ import pytest
 from tests.support.shared import shared
 
 import spanproof
+from spanproof import processes
 from spanproof.cli import main
-from spanproof.topics.processes import api
+from spanproof.topics.processes import loading
 
 pytestmark = pytest.mark.integration
 
-MODELS = Path(api.__file__).with_name("models")
+MODELS = Path(loading.__file__).with_name("models")
 ASSERTION = re.compile(r"(?m)^(?:\*|--) assert (not )?(\S+) (\S+) (.+)$")
 
 
@@ -30,11 +31,11 @@ def test_assertions_in_comments(path):
     assertions = ASSERTION.findall(path.read_text("utf-8"))
     assert len(assertions) == path.read_text("utf-8").count(" assert ") > 1
     for negated, left, relation, right in assertions:
-        process = api.load(f"{path}:{left}")
+        process = processes.load(f"{path}:{left}")
         if relation == "|=":
-            answer = api.satisfies(process, right)
+            answer = processes.satisfies(process, right)
         else:
-            answer = api.equivalent(process, api.load(f"{path}:{right}"), relation)
+            answer = processes.equivalent(process, processes.load(f"{path}:{right}"), relation)
         assert answer.verdict.value == ("violated" if negated else "holds"), (left, relation, right)
 
 

@@ -55,15 +55,15 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.topics.processes.api import comparison
     from spanproof.topics.processes.lts.runs import Run
     from spanproof.topics.processes.relations import evidence
+    from spanproof.topics.processes.relations.pairs import compare
 
     output = options.output(args, common.inputs(args))
     models.check_emit_trace(args, common.inputs(args))
     questions, explain = _questions(args), bool(args.emit_trace or not args.no_explain)
     left, right = (common.load(args, system) for system in args.systems)
-    pair = comparison(left, right, models.bounds(args))
+    pair = compare(left, right, models.bounds(args))
     answers = [pair.ask(*question, explain=explain) for question in questions]
     names = [left.name, right.name]
     if left.name == right.name or any(" " in name or len(name) > _SHORT for name in names):

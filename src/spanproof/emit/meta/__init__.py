@@ -1,10 +1,5 @@
-"""An import path for `spanproof.runtime.meta`, kept for compatibility."""
+"""Trace the operations of a tracer."""
 
-from typing import TYPE_CHECKING
+from spanproof.runtime.meta import meta_trace, replay
 
-from spanproof.released import face
-
-if TYPE_CHECKING:
-    from spanproof.runtime.meta import *  # noqa: F403 - a face
-
-face(__name__, "runtime.meta")
+__all__ = ["meta_trace", "replay"]

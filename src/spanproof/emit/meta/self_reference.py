@@ -1,10 +1,5 @@
-"""An import path for `spanproof.runtime.meta.self_reference`, kept for compatibility."""
+"""Refute a predicate that claims to know what any program will trace."""
 
-from typing import TYPE_CHECKING
+from spanproof.runtime.meta.self_reference import Described, Refutation, Refuted, refute
 
-from spanproof.released import face
-
-if TYPE_CHECKING:
-    from spanproof.runtime.meta.self_reference import *  # noqa: F403 - a face
-
-face(__name__, "runtime.meta.self_reference")
+__all__ = ["Described", "Refutation", "Refuted", "refute"]

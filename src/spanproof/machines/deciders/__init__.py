@@ -1,10 +1,5 @@
-"""An import path for `spanproof.topics.machines.deciders`, kept for compatibility."""
+"""Try to prove that a Turing machine never halts."""
 
-from typing import TYPE_CHECKING
+from spanproof.topics.machines.deciders import Certificate, Effort, decide, proves
 
-from spanproof.released import face
-
-if TYPE_CHECKING:
-    from spanproof.topics.machines.deciders import *  # noqa: F403 - a face
-
-face(__name__, "topics.machines.deciders")
+__all__ = ["Certificate", "Effort", "decide", "proves"]

@@ -1,10 +1,12 @@
-"""An import path for `spanproof.topics.machines.deciders.certificates`, kept for compatibility."""
+"""The kinds of proof that a Turing machine never halts."""
 
-from typing import TYPE_CHECKING
+from spanproof.topics.machines.deciders.certificates import (
+    BackwardReasoning,
+    Bouncer,
+    Cycle,
+    Halves,
+    Neighbourhoods,
+    TranslatedCycle,
+)
 
-from spanproof.released import face
-
-if TYPE_CHECKING:
-    from spanproof.topics.machines.deciders.certificates import *  # noqa: F403 - a face
-
-face(__name__, "topics.machines.deciders.certificates")
+__all__ = ["BackwardReasoning", "Bouncer", "Cycle", "Halves", "Neighbourhoods", "TranslatedCycle"]

@@ -37,7 +37,7 @@ class SimdMetricAggregator:
     `duration_us`, `result`, the bytes read per second, and `simd_width`. The width is the number of
     doubles per instruction, and is absent if the machine code cannot be inspected on this platform.
 
-        >>> from spanproof.topics.metrics import SimdMetricAggregator
+        >>> from spanproof.metrics import SimdMetricAggregator
         >>> SimdMetricAggregator().simd_sum([0.5, 0.25, 4])
         4.75
     """
