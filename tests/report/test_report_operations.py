@@ -90,7 +90,7 @@ def test_the_shares_are_those_of_critical_path():
     path = ROOT / "examples/shop/recorded/slow.jsonl.gz"
     rows = check(path, draw=True).overview.rows
     assert {row.operation: row.exclusive_ns for row in rows if row.exclusive_ns} == {
-        row.operation: row.exclusive_ns for row in critical_path(path).labelled.by_operation
+        row.operation: row.exclusive_ns for row in critical_path(path).by_operation
     }
 
 

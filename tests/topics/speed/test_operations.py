@@ -1,4 +1,4 @@
-"""`critical-path` counts calls and tokens, and shows labels where released fields have names."""
+"""`critical-path` counts calls and tokens, and names operations by their labels."""
 
 from __future__ import annotations
 
@@ -21,21 +21,27 @@ def get(start: int, end: int, url: str, **more) -> Span:
 TWO_PEERS = [ROOT, get(0, 10, "a/1"), get(10, 20, "a/2"), get(12, 14, "a/3"), get(20, 90, "b/1")]
 
 
-def figures(rows, key):
-    return {row[key]: (row["exclusive_ns"], row["calls"], row["calls_per_request"]) for row in rows}
+def figures(rows):
+    return {
+        row["operation"]: (row["exclusive_ns"], row["calls"], row["calls_per_request"])
+        for row in rows
+    }
 
 
-def test_labels_split_what_the_released_fields_keep_together():
+def test_labels_tell_calls_of_one_name_apart():
     report = critical_path(traced(TWO_PEERS))
     data = content(report)
-    assert figures(data["by_operation"], "operation") == {"GET": (90, 4, 4), "list": (10, 1, 1)}
-    assert figures(data["by_label"], "label") == {
+    assert figures(data["by_operation"]) == {
         "GET b/{id}": (70, 1, 1),
         "GET a/{id}": (20, 3, 3),
         "list": (10, 1, 1),
     }
-    assert (data["path"][0]["operation"], data["path"][0]["label"]) == ("GET", "GET a/{id}")
-    assert {name for _service, name in report.frames.operation} == {"GET", "list"}
+    assert data["path"][0]["operation"] == "GET a/{id}"
+    assert {name for _service, name in report.frames.operation} == {
+        "GET a/{id}",
+        "GET b/{id}",
+        "list",
+    }
     for shown in (text(report), text(report, by="context"), svg(report)):
         assert "GET a/{id}" in shown
         assert "GET b/{id}" in shown
@@ -44,7 +50,7 @@ def test_labels_split_what_the_released_fields_keep_together():
 def test_calls_per_request_are_over_the_traces_that_have_them():
     second = [ROOT._replace(trace=2), get(0, 5, "a/9", parent=6, trace=2)]
     report = critical_path(traced([*TWO_PEERS, *second, ROOT._replace(trace=3)]))
-    assert figures(content(report)["by_label"], "label")["GET a/{id}"] == (25, 4, 2)
+    assert figures(content(report)["by_operation"])["GET a/{id}"] == (25, 4, 2)
     assert "  1 to 3  " in next(row for row in text(report).splitlines() if row.endswith("a/{id}"))
 
 

@@ -63,7 +63,7 @@ def assert_law(source, n_parts, **options):
 @pytest.mark.parametrize("n_parts", [2, 7])
 def test_ids_are_inferred_from_all_parts(n_parts):
     report = assert_law(requests(), n_parts)
-    labels = {row.operation[1] for row in report.labelled.by_operation}
+    labels = {row.operation[1] for row in report.by_operation}
     assert labels == {"job {id}", "GET a/u/{id}/f/{id}", "chat m", "poll"}
     assert (report.waiting_traces, report.gen_ai[0].calls) == (1, 64)
 
@@ -177,7 +177,7 @@ def test_what_is_too_large_for_an_engine_is_omitted_or_refused(monkeypatch):
     monkeypatch.setattr(digest, "OPERATIONS_MAX", 7)
     monkeypatch.setattr(contexts, "CONTEXTS_MAX", 3)
     report = critical_path(in_parts(table, 3))
-    assert content(report)["omitted"] == ["by_operation", "waits", "by_context"]
+    assert content(report)["omitted"] == ["by_context"]
     assert text(report) == text(critical_path(table))
     for form in (svg, partial(text, by="context")):
         with pytest.raises(LimitError, match="calling contexts"):

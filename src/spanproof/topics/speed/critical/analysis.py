@@ -7,7 +7,7 @@ trace, paths across traces, or corrected clocks.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -25,7 +25,7 @@ from spanproof.recording.steps import Steps, collect, gather, keep_first, togeth
 from spanproof.topics.speed.critical import totals
 from spanproof.topics.speed.critical.contexts import Operation
 from spanproof.topics.speed.critical.counts import Counts, digest_paths
-from spanproof.topics.speed.critical.digest import Digest, Grouping, Question, digest_part
+from spanproof.topics.speed.critical.digest import Digest, Question, digest_part
 from spanproof.topics.speed.critical.operations import OPERATIONS_MAX, Sums, hash_operations
 from spanproof.topics.speed.critical.quantiles import find_quantiles
 from spanproof.topics.speed.critical.report import (
@@ -35,6 +35,7 @@ from spanproof.topics.speed.critical.report import (
     GenAiUse,
     Name,
     OperationShare,
+    TracePath,
     TraceSums,
 )
 from spanproof.topics.speed.critical.skewed import count_skewed
@@ -64,13 +65,10 @@ def _list_event_files(part: Recording) -> list[str]:
 def _analyse_as_recorded(question: Question) -> Steps[CriticalPathReport]:
     chosen = _analyse_trace(question) if question.trace else _add_up(question)
     n_skewed, found = yield from together([count_skewed(), chosen])
-    report: CriticalPathReport = found.with_both(skewed=n_skewed or 0)
-    return report if n_skewed is not None else _omit_skewed(report)
-
-
-def _omit_skewed(report: CriticalPathReport) -> CriticalPathReport:
-    labelled = report.labelled and _omit_skewed(report.labelled)
-    return replace(report, omitted=(*report.omitted, "skewed"), labelled=labelled)
+    report: CriticalPathReport = found
+    if n_skewed is None:
+        return replace(report, omitted=(*report.omitted, "skewed"))
+    return replace(report, skewed=n_skewed)
 
 
 # -- spans that are brought together
@@ -101,7 +99,7 @@ def _answer_together(question: Question, spans: Recording) -> CriticalPathReport
         if question.correct_skew:  # by all traces together: they share their clocks
             table, corrected = without_skew(spans.spans, None, NOTHING)
             spans = spans.with_spans(table)
-        return spans.run(_analyse_as_recorded(question)).with_both(corrected=tuple(corrected))
+        return replace(spans.run(_analyse_as_recorded(question)), corrected=tuple(corrected))
     except LimitError as error:
         return error
 
@@ -136,25 +134,23 @@ def _add_up(question: Question) -> Steps[CriticalPathReport]:
     rows, counts, digest = yield from digest_paths(
         partial(digest_part, question, labels), Digest.merged, keep_waits=question.keep_waits
     )
-    if digest.by_label.operations is None:
+    if digest.operations is None:
         raise LimitError(
             f"there are more than {OPERATIONS_MAX:,} operations, even without their ids",
             hint="use --engine memory, on less input if need be",
         )
-    by_name = _key_by_hash(digest.by_name, 0)
-    by_label = _key_by_hash(digest.by_label, 1)
-    sizes = {key: sums.n_paths for key, (_, sums) in (by_name | by_label).items()}
+    on_path = _key_by_hash(digest.operations)
+    sizes = {key: sums.n_paths for key, (_, sums) in on_path.items()}
     quantiles = yield from find_quantiles(rows, sizes, counts.longest_ns, totals.QUANTILES)
-    report = partial(_write_report, question, counts, digest)
-    labelled = report(digest.by_label, _list_shares(by_label, quantiles))
-    return replace(report(digest.by_name, _list_shares(by_name, quantiles)), labelled=labelled)
+    return _write_report(question, counts, digest, _list_shares(on_path, quantiles))
 
 
-def _key_by_hash(grouping: Grouping, number: int) -> dict[int, tuple[Operation, Sums]]:
+def _key_by_hash(operations: Mapping[Operation, Sums]) -> dict[int, tuple[Operation, Sums]]:
     """The operations that are on a path."""
-    operations = (grouping.operations or {}).items()
-    on_path = {name: sums for name, sums in operations if sums.exclusive_ns or sums.in_flight_ns}
-    return dict(zip(hash_operations(on_path, number).tolist(), on_path.items(), strict=True))
+    on_path = {
+        name: sums for name, sums in operations.items() if sums.exclusive_ns or sums.in_flight_ns
+    }
+    return dict(zip(hash_operations(on_path).tolist(), on_path.items(), strict=True))
 
 
 def _list_shares(
@@ -177,21 +173,16 @@ def _list_shares(
 
 
 def _write_report(
-    question: Question,
-    counts: Counts,
-    digest: Digest,
-    grouping: Grouping,
-    by_operation: tuple[OperationShare, ...],
+    question: Question, counts: Counts, digest: Digest, by_operation: tuple[OperationShare, ...]
 ) -> CriticalPathReport:
-    tree = grouping.contexts
+    tree = digest.contexts
     contexts, n_left_out = ([], 0) if tree is None else tree.ordered().rank(totals.FRAMES_MAX)
-    waits = sorted(grouping.waits.values(), key=lambda w: (-w.duration_ns, w.operation, w.reason))
-    omitted = ("by_operation", "waits") if grouping.operations is None else ()
+    waits = sorted(digest.waits.values(), key=lambda w: (-w.duration_ns, w.operation, w.reason))
     return CriticalPathReport(
         until=question.until,
         spans=counts.n_spans,
         n_traces=counts.n_traces,
-        traces=tuple(grouping.traces),
+        traces=tuple(digest.traces),
         by_operation=by_operation,
         by_context=tuple(
             ContextShare(
@@ -204,19 +195,18 @@ def _write_report(
         excluded={why: n for why in EXCLUSIONS if (n := counts.excluded[why])},
         asynchronous=digest.n_asynchronous,
         what_if=tuple(digest.what_if),
-        path=grouping.path,
-        near=grouping.near,
+        path=digest.path,
+        near=digest.near,
         frames=Frames.of(tree),
         waits=tuple(waits),
         waiting_traces=counts.n_waiting,
         gen_ai=_list_ai_uses(digest),
-        unlisted=_add_up_unlisted(digest.all_traces, grouping),
-        omitted=(*omitted, "by_context") if grouping.contexts is None else omitted,
+        unlisted=_add_up_unlisted(digest.all_traces, digest.traces),
+        omitted=("by_context",) if tree is None else (),
     )
 
 
-def _add_up_unlisted(every: TraceSums, grouping: Grouping) -> TraceSums:
-    listed = grouping.traces
+def _add_up_unlisted(every: TraceSums, listed: Sequence[TracePath]) -> TraceSums:
     if len(listed) == every.traces:
         return TraceSums()
     return TraceSums(
@@ -228,7 +218,7 @@ def _add_up_unlisted(every: TraceSums, grouping: Grouping) -> TraceSums:
 
 
 def _list_ai_uses(digest: Digest) -> tuple[GenAiUse, ...]:
-    operations = digest.by_label.operations or {}
+    operations = digest.operations or {}
     found = (
         GenAiUse(
             operation=_name(operation),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Unpack
 
@@ -73,4 +74,4 @@ def _answer(question: Question, recording: Recording | Parted) -> CriticalPathRe
     if isinstance(recording, Recording):
         recording = recording.in_spans
         recording.how.progress(f"finding the critical paths of {len(recording.spans):,} spans")
-    return recording.run(analyse_paths(question)).with_both(left_out=n_left_out)
+    return replace(recording.run(analyse_paths(question)), left_out=n_left_out)

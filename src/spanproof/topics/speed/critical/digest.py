@@ -58,57 +58,51 @@ class Question(NamedTuple):
     keep_waits: bool = False
 
 
-class Grouping(NamedTuple):
-    """What depends on whether operations are names or labels. None stands for too many."""
+class Digest(NamedTuple):
+    """What some parts add to the report. Operations are labels; None stands for too many."""
 
     operations: dict[Operation, Sums] | None
-    waits: dict[tuple[Name, str], Wait]  # none without `operations`
     contexts: Contexts | None
+    waits: dict[tuple[Name, str], Wait]
+    ai: dict[Operation, AiSums]
+    duration_ns: dict[Operation, int]  # of the calls of each operation
+    all_traces: TraceSums
     traces: list[TracePath]
     path: tuple[PathStretch, ...]  # of a trace that is the only one with a path in its part
     near: tuple[SpanSlack, ...]
-
-    def merged(self, other: Grouping) -> Grouping:
-        operations = None
-        if self.operations is not None and other.operations is not None:
-            operations = merge_by_key(self.operations, other.operations, Sums.merged)
-            operations = operations if len(operations) <= OPERATIONS_MAX else None
-        traces = _rank(self.traces + other.traces)
-        alone = len(traces) == 1
-        return Grouping(
-            operations,
-            merge_by_key(self.waits, other.waits, _add_waits) if operations else {},
-            merge_contexts(self.contexts, other.contexts),
-            traces[:TRACES_MAX],
-            self.path + other.path if alone else (),
-            self.near + other.near if alone else (),
-        )
-
-
-class Digest(NamedTuple):
-    by_name: Grouping
-    by_label: Grouping
-    all_traces: TraceSums
     n_asynchronous: int
     what_if: list[WhatIf]
-    ai: dict[Operation, AiSums]  # by label
-    duration_ns: dict[Operation, int]  # of the calls of each label
 
     def merged(self, other: Digest) -> Digest:
-        by_label = self.by_label.merged(other.by_label)
-        fits = by_label.operations is not None
+        operations = _merge_operations(self.operations, other.operations)
+        fits = operations is not None
+        traces = _rank(self.traces + other.traces)
+        alone = len(traces) == 1
         return Digest(
-            self.by_name.merged(other.by_name),
-            by_label,
-            self.all_traces.merged(other.all_traces),
-            self.n_asynchronous + other.n_asynchronous,
-            [
+            operations=operations,
+            contexts=merge_contexts(self.contexts, other.contexts),
+            waits=merge_by_key(self.waits, other.waits, _add_waits) if fits else {},
+            ai=merge_by_key(self.ai, other.ai, AiSums.merged) if fits else {},
+            duration_ns=merge_by_key(self.duration_ns, other.duration_ns, add) if fits else {},
+            all_traces=self.all_traces.merged(other.all_traces),
+            traces=traces[:TRACES_MAX],
+            path=self.path + other.path if alone else (),
+            near=self.near + other.near if alone else (),
+            n_asynchronous=self.n_asynchronous + other.n_asynchronous,
+            what_if=[
                 replace(a, gain_ns=a.gain_ns + b.gain_ns, traces=a.traces + b.traces)
                 for a, b in zip(self.what_if, other.what_if, strict=True)
             ],
-            merge_by_key(self.ai, other.ai, AiSums.merged) if fits else {},
-            merge_by_key(self.duration_ns, other.duration_ns, add) if fits else {},
         )
+
+
+def _merge_operations(
+    one: dict[Operation, Sums] | None, other: dict[Operation, Sums] | None
+) -> dict[Operation, Sums] | None:
+    if one is None or other is None:
+        return None
+    both = merge_by_key(one, other, Sums.merged)
+    return both if len(both) <= OPERATIONS_MAX else None
 
 
 def digest_part(
@@ -119,37 +113,29 @@ def digest_part(
     paths, waits, n_waiting = paths_without_waits(
         calls, until=question.until, across=question.across, keep_waits=keep_waits
     )
-    groupings = totals_of(paths), totals_of(paths, labels(part))
+    totals = totals_of(paths, labels(part))
     work = work_span(paths.calls, until=question.until)
     work = replace(work, own_ns=np.where(waits.idle, 0, work.own_ns))
-    gains, answers = estimate_gains(question.changes, groupings, work, waits.idle)
+    gains, answers = estimate_gains(question.changes, totals, work, waits.idle)
     names, alone = Names(part.spans), paths.traces.size == 1
-    all_traces, listed = _list_traces(groupings, work, names, gains, shorten=part.is_part)
-    operations = [Operations(totals) for totals in groupings]
-    by_name, by_label = (
-        Grouping(
-            each.add_up(),
-            _add_up_waits(waits, each.totals),
-            each.totals.contexts(),
-            traces,
-            _path(paths, each.totals, work, names) if alone else (),
-            _slacks(paths, each.totals, work, names, waits.idle) if alone else (),
-        )
-        for each, traces in zip(operations, listed, strict=True)
-    )
-    labelled = operations[1]
+    all_traces, traces = _list_traces(totals, work, names, gains, shorten=part.is_part)
+    operations = Operations(totals)
     digest = Digest(
-        by_name, by_label, all_traces, calls.n_asynchronous, answers,
-        labelled.add_up_ai(GenAi(part.call_attributes)),
-        labelled.name(sums_of(*labelled.find_durations(), len(labelled.totals.operations))),
-    )  # fmt: skip
-    groups, times = [], []
-    for grouping, totals in enumerate(groupings):
-        operation, time_ns = totals.times_by_trace()
-        groups.append(hash_operations(totals.operations, grouping)[operation])
-        times.append(time_ns)
-    value = Counts.of(groupings[0], n_waiting), digest
-    return send_amounts(np.concatenate(groups), np.concatenate(times), value)
+        operations=operations.add_up(),
+        contexts=totals.contexts(),
+        waits=_add_up_waits(waits, totals),
+        ai=operations.add_up_ai(GenAi(part.call_attributes)),
+        duration_ns=operations.name(sums_of(*operations.find_durations(), len(totals.operations))),
+        all_traces=all_traces,
+        traces=traces,
+        path=_path(paths, totals, work, names) if alone else (),
+        near=_slacks(paths, totals, work, names, waits.idle) if alone else (),
+        n_asynchronous=calls.n_asynchronous,
+        what_if=answers,
+    )
+    operation, time_ns = totals.times_by_trace()
+    groups = hash_operations(totals.operations)[operation]
+    return send_amounts(groups, time_ns, (Counts.of(totals, n_waiting), digest))
 
 
 def _name(totals: Totals, row: int) -> Name:
@@ -177,10 +163,10 @@ def _add_waits(one: Wait, other: Wait) -> Wait:
 
 
 def _list_traces(
-    groupings: Sequence[Totals], work: WorkSpan, names: Names, gains: Nanoseconds, *, shorten: bool
-) -> tuple[TraceSums, list[list[TracePath]]]:
-    """(the sums of all traces with a path; for each grouping, all of them or the longest)."""
-    paths = groupings[0].paths
+    totals: Totals, work: WorkSpan, names: Names, gains: Nanoseconds, *, shorten: bool
+) -> tuple[TraceSums, list[TracePath]]:
+    """Return the sums of all traces with a path, and all of those traces or the longest."""
+    paths = totals.paths
     calls, chosen = paths.calls, paths.traces
     n, trace = calls.n_traces, calls.identity.trace
     own = sums_of(trace[work.order], work.own_ns[work.order], n)
@@ -198,22 +184,19 @@ def _list_traces(
     lengths = paths.length_ns.tolist()
     ranked = sorted(ids, key=lambda t: (-lengths[t], ids[t]))[: TRACES_MAX if shorten else None]
     return sums, [
-        [
-            TracePath(
-                id=ids[t],
-                top=_name(totals, paths.top[t]),
-                critical_path_ns=lengths[t],
-                in_flight_ns=in_flight[t],
-                work_ns=own[t],
-                durations_ns=whole[t],
-                spans=int(size[t]),
-                roots=int(calls.n_roots[t]),
-                gain_ns=int(gains[t]),
-                later_ns=int(calls.end[calls.last[t]] - calls.end[paths.begin[t]]),
-            )
-            for t in ranked
-        ]
-        for totals in groupings
+        TracePath(
+            id=ids[t],
+            top=_name(totals, paths.top[t]),
+            critical_path_ns=lengths[t],
+            in_flight_ns=in_flight[t],
+            work_ns=own[t],
+            durations_ns=whole[t],
+            spans=int(size[t]),
+            roots=int(calls.n_roots[t]),
+            gain_ns=int(gains[t]),
+            later_ns=int(calls.end[calls.last[t]] - calls.end[paths.begin[t]]),
+        )
+        for t in ranked
     ]
 
 

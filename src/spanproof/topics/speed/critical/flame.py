@@ -44,7 +44,6 @@ class Frame(NamedTuple):
 
 def svg(report: CriticalPathReport) -> str:
     """The flame graph. O(contexts · log contexts)."""
-    report = report.labelled or report
     if "by_context" in report.omitted:
         raise too_many_contexts()
     whole = max(report.total_ns, 1)

@@ -157,10 +157,9 @@ class Operations:
         return np.asarray((above >= 0) & alone & client & client[above] & (label == label[above]))
 
 
-def hash_operations(operations: Iterable[Operation], grouping: int = 0) -> Int64:
-    """A hash of each operation, which differs for each `grouping`."""
+def hash_operations(operations: Iterable[Operation]) -> Int64:
     both = hash_texts(text for operation in operations for text in operation)
-    return hash_columns(both[0::2], both[1::2], np.full(both.size // 2, grouping))
+    return hash_columns(both[0::2], both[1::2])
 
 
 def merge_by_key(

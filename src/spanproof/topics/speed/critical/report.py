@@ -6,7 +6,7 @@ Decides the fields. Refuses to know tables and orders. The same report gives the
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
 from spanproof.drawing.json_text import written
@@ -151,9 +151,10 @@ class TraceSums(NamedTuple):
 class CriticalPathReport:
     """The critical paths of some traces, sorted: the most time first, then by name.
 
+    An operation is a service and a label: "GET cart/items/{id}" for a span named "GET".
     On the engines "local" and "spark", `traces` has the 1,000 longest, and `traces_left_out` counts
     the others. Every other figure is of all traces. `omitted` names the fields that are empty or 0
-    because there were too many operations, contexts or clocks.
+    because there were too many contexts or clocks.
     """
 
     until: str
@@ -178,13 +179,6 @@ class CriticalPathReport:
     gen_ai: tuple[GenAiUse, ...] = ()  # the longest first
     unlisted: TraceSums = field(default_factory=TraceSums)  # of those not among `traces`
     omitted: tuple[str, ...] = ()
-    # The same report with labels in place of span names: "GET cart/items/{id}" for "GET".
-    labelled: CriticalPathReport | None = field(default=None, repr=False)
-
-    def with_both(self, **fields: Any) -> CriticalPathReport:
-        """Internal: with these fields replaced, in `labelled` too."""
-        labelled = self.labelled and replace(self.labelled, **fields)
-        return replace(self, labelled=labelled, **fields)
 
     @property
     def traces_left_out(self) -> int:
@@ -240,10 +234,6 @@ def content(report: CriticalPathReport) -> dict[str, Any]:
         "by_context": [_context(row, report.total_ns) for row in report.by_context],
         "contexts_left_out": report.contexts_left_out,
     }
-    labelled = report.labelled or report
-    document["by_label"] = [
-        _operation(row, report.total_ns, "label") for row in labelled.by_operation
-    ]
     document["gen_ai"] = [_use(use) for use in report.gen_ai]
     if report.traces_left_out:
         document["traces_left_out"] = report.traces_left_out
@@ -255,14 +245,8 @@ def content(report: CriticalPathReport) -> dict[str, Any]:
             for asked in report.what_if
         ]
     if report.path:
-        document["path"] = [
-            _stretch(stretch) | {"label": same.operation[1]}
-            for stretch, same in zip(report.path, labelled.path, strict=True)
-        ]
-        document["slack"] = [
-            _slack(span) | {"label": same.operation[1]}
-            for span, same in zip(report.near, labelled.near, strict=True)
-        ]
+        document["path"] = [_stretch(stretch) for stretch in report.path]
+        document["slack"] = [_slack(span) for span in report.near]
     return document
 
 
@@ -282,10 +266,10 @@ def _trace(trace: TracePath, *, told: bool) -> dict[str, Any]:
     return {**said, "gain_ns": trace.gain_ns} if told else said
 
 
-def _operation(row: OperationShare, total_ns: int, key: str = "operation") -> dict[str, Any]:
+def _operation(row: OperationShare, total_ns: int) -> dict[str, Any]:
     return {
         "service": row.operation[0],
-        key: row.operation[1],
+        "operation": row.operation[1],
         "exclusive_ns": row.exclusive_ns,
         "share": _share(row.exclusive_ns, total_ns),
         "traces": row.traces,

@@ -36,7 +36,6 @@ _WAITS: Final = {
 
 def text(report: CriticalPathReport, *, by: str = "operation", top: int = 20) -> str:
     """The report as lines: totals, then a table by operation, context or trace."""
-    report = report.labelled or report
     lines = [*_answer(report), *_head(report), ""]
     if not report.traces:
         lines.append("no critical path: no span has a trace id, a start and an end")

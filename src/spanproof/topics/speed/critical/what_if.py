@@ -19,7 +19,7 @@ from spanproof.recording.steps import Steps, collect
 from spanproof.topics.speed.critical.contexts import Operation
 from spanproof.topics.speed.critical.operations import OPERATIONS_MAX
 from spanproof.topics.speed.critical.report import WhatIf
-from spanproof.topics.speed.critical.totals import Totals, number_operations
+from spanproof.topics.speed.critical.totals import Totals, number_operations, totals_of
 from spanproof.topics.speed.critical.work_span import WHOLE, WorkSpan
 
 _ASKED: Final = re.compile(r"(?P<name>.+)=\s*(?P<percent>\d+(?:\.\d+)?)\s*%", re.DOTALL)
@@ -63,17 +63,17 @@ def find_spellings(changes: Sequence[Change], labels: Derived[Labels]) -> Steps[
 
 
 def estimate_gains(
-    changes: Sequence[Change], groupings: Sequence[Totals], work: WorkSpan, idle: Mask
+    changes: Sequence[Change], totals: Totals, work: WorkSpan, idle: Mask
 ) -> tuple[Nanoseconds, list[WhatIf]]:
     """(the gain of each trace from all changes together; the gain of each change)."""
     if not changes:
         return np.zeros(work.calls.n_traces, np.int64), []
     together, answers = np.full(idle.size, WHOLE, np.int64), []
     for change in changes:
-        grouping, spelling = divmod(change.spelling, _N_SPELLINGS)
-        totals = groupings[grouping]
-        meant = [_spell(each, spelling) == change.wanted for each in totals.operations]
-        alone = np.where(np.array(meant, np.bool_)[totals.label] & ~idle, change.stays, WHOLE)
+        is_label, spelling = divmod(change.spelling, _N_SPELLINGS)
+        named = totals if is_label else totals_of(totals.paths)
+        meant = [_spell(each, spelling) == change.wanted for each in named.operations]
+        alone = np.where(np.array(meant, np.bool_)[named.label] & ~idle, change.stays, WHOLE)
         together = np.minimum(together, alone)
         gains = work.what_if(alone)
         n_gaining = int((gains > 0).sum())
