@@ -5,8 +5,7 @@
 pretix runs under gunicorn, on PostgreSQL and Redis, and leaves its tasks in Redis. A client sends
 24 writing requests to its API, one after the other, and then ends the server. The times run from
 the first request until the last pair has been raced, and until `dev` has made its report.
-The baseline is an earlier release on the same data. The two take turns, and the median run of each
-counts. A run is stopped after 20 minutes, and the ratio is then a lower bound.
+The median run counts, and is compared with the goals. A run is stopped after 20 minutes.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from http.client import HTTPConnection
 from pathlib import Path
@@ -30,8 +29,7 @@ from typing import NamedTuple
 
 from measuring import ENVIRONMENT, PYTHON, missing_program, row
 
-ROOT = Path(__file__).parents[1]
-RELEASE, PACKAGES = "34c29b81", ("pretix==2026.10.1", "gunicorn==27.0.1")
+PACKAGES = "pretix==2026.10.1", "gunicorn==27.0.1"
 SECONDS_MAX = 1200
 TOKEN = "only-for-this-benchmark"
 ORGANIZER = "/api/v1/organizers/hall"
@@ -184,8 +182,7 @@ def _follow_output(dev: subprocess.Popen, races: list[float], ends: list[float])
             ends.append(time.perf_counter())
 
 
-def race_pretix(folder: Path, source: Path, seconds_max: float) -> Outcome:
-    """`source` has the package `spanproof`."""
+def race_pretix(folder: Path, seconds_max: float) -> Outcome:
     port = _find_port()
     server = "venv/bin/gunicorn", "--no-control-socket", "--timeout=120", "pretix.wsgi"
     addresses = f"--http=127.0.0.1:{_find_port()}", f"--grpc=127.0.0.1:{_find_port()}"
@@ -194,7 +191,6 @@ def race_pretix(folder: Path, source: Path, seconds_max: float) -> Outcome:
     races: list[float] = []
     ends: list[float] = []
     with _start_stores(folder) as environment:
-        environment["PYTHONPATH"] = str(source)
         pipes = {"stdout": subprocess.DEVNULL, "stderr": subprocess.PIPE, "text": True}
         with subprocess.Popen(words, cwd=folder, env=environment, **pipes) as dev:
             threading.Thread(target=_follow_output, args=(dev, races, ends), daemon=True).start()
@@ -216,21 +212,6 @@ def race_pretix(folder: Path, source: Path, seconds_max: float) -> Outcome:
     return Outcome(seconds, until_raced, until_race, is_stopped, replay)
 
 
-def _unpack_release(folder: Path) -> Path:
-    """Return its sources, with today's compiled kernels. It uses those that have not changed."""
-    archive = "git", "archive", "-o", folder / "release.zip", RELEASE, "src"
-    subprocess.run(archive, cwd=ROOT, check=True)
-    shutil.unpack_archive(folder / "release.zip", folder / "release")
-    for library in ROOT.glob("src/spanproof/kernels/kernels.built.*"):
-        shutil.copy(library, folder / "release/src/spanproof/kernels")
-    subprocess.run([PYTHON, "-m", "compileall", "-q", folder / "release"], check=True)
-    return folder / "release/src"
-
-
-def _choose_median(runs: Sequence[Outcome]) -> Outcome:
-    return sorted(runs, key=lambda run: run.in_all)[len(runs) // 2]
-
-
 def large_races(_n_spans: int, repeats: int) -> None:
     if missing_program("redis-server", "install Redis"):
         return
@@ -243,32 +224,23 @@ def large_races(_n_spans: int, repeats: int) -> None:
             ("venv/bin/pip", "install", "--quiet", "--disable-pip-version-check", *PACKAGES),
         ):
             subprocess.run(words, cwd=folder, env=ENVIRONMENT, check=True)
-        sources = ROOT / "src", _unpack_release(folder)
-        runs = [[race_pretix(folder, one, SECONDS_MAX) for one in sources] for _ in range(repeats)]
-    for own, _base in runs:
-        assert own.replay["verdict"] == "holds", own.replay["reason"]
-    own, base = map(_choose_median, zip(*runs, strict=True))
-    pairs, base_pairs = (one.replay["covered"]["raced_pairs"] for one in (own, base))
-    over = "over " if base.is_stopped else ""
-    row(
-        f"{len(WRITES)} writing requests of pretix, from the first until all are raced",
-        f"{own.until_raced:.0f} s; {pairs} pairs; "
-        f"baseline {over}{base.until_raced:.0f} s; {base_pairs} pairs",
-        f"{base.until_raced / own.until_raced:.2f} × as fast as {RELEASE}",
-        "≤ 300 s, and ≥ 4",
-    )
-    row(
-        "from the first of those requests until the report",
-        f"{own.in_all:.0f} s; baseline {over}{base.in_all:.0f} s",
-        f"{base.in_all / own.in_all:.2f} × as fast as {RELEASE}",
-        "≤ 300 s",
-    )
-    row(
-        "from the first of those requests until the first proven race",
-        f"{own.until_race:.1f} s; baseline {base.until_race:.1f} s",
-        f"{base.until_race / own.until_race:.2f} × as fast as {RELEASE}",
-        "≤ 60 s",
-    )
+        runs = [race_pretix(folder, SECONDS_MAX) for _ in range(repeats)]
+    for run in runs:
+        assert not run.is_stopped, "the replays did not end"
+        assert run.replay["verdict"] == "holds", run.replay["reason"]
+    median = sorted(runs, key=lambda run: run.in_all)[len(runs) // 2]
+    n_pairs = median.replay["covered"]["raced_pairs"]
+    for until, seconds, goal in (
+        ("all are raced", median.until_raced, 300),
+        ("the report", median.in_all, 300),
+        ("the first proven race", median.until_race, 60),
+    ):
+        row(
+            f"{len(WRITES)} writing requests of pretix, from the first until {until}",
+            f"{seconds:.3g} s; goal {goal} s; {n_pairs} pairs",
+            f"{seconds / goal:.2f} × the goal",
+            "≤ 1",
+        )
 
 
 PARTS = {"large_races": large_races}

@@ -4,8 +4,7 @@ python benchmarks/run.py node_probe
 
 It needs `npm install --prefix tests/probe/node`, and runs the Node on the PATH. The baseline of the
 first rows is the official instrumentation of http, Express and pg, with its batch processor and
-OTLP exporter. No figure includes the process that receives the spans. The rows that compare with
-an earlier commit need the repository's history.
+OTLP exporter. No figure includes the process that receives the spans.
 """
 
 from __future__ import annotations
@@ -21,7 +20,6 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from random import Random
 from typing import Any
 
-from earlier_probes import EARLIER, unpack_probe
 from measuring import Ratio, missing, row
 from tests.support import databases
 from tests.support.dev_runs import get
@@ -126,10 +124,6 @@ def _compare_with_official(spool: NodeSpool, way: str, repeats: int) -> None:
     (spool.project / "timed.cjs").write_text(SERVER)
     _Discarding.n_queries = 0
     kinds: list[dict[str, Any]] = [{"is_probed": False}, {}, {"is_probed": False}]
-    if earlier := unpack_probe(EARLIER, spool.folder.parent):
-        (folder := spool.project / "earlier").mkdir(exist_ok=True)
-        options = f'--require="{earlier / "node/register.cjs"}"'
-        kinds.append({"is_probed": False, "NODE_OPTIONS": options, "SPANPROOF_SPOOL": str(folder)})
     with ThreadingHTTPServer(("127.0.0.1", 0), _Discarding) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         endpoint = f"http://127.0.0.1:{server.server_port}/v1/traces"
@@ -138,7 +132,7 @@ def _compare_with_official(spool: NodeSpool, way: str, repeats: int) -> None:
         server.shutdown()
     n_queries = 21 * N_REQUESTS * N_TURNS * len(rounds)
     assert min(_take_queries(spool), _Discarding.n_queries) >= n_queries
-    r = _compare(rounds, 2)
+    r = _compare(rounds)
     row(
         f"processor time that the probe adds to an Express request of 21 queries by {way}",
         f"{r.piece * 1e3:.2f} ms; baseline {r.baseline * 1e3:.2f} ms; "
@@ -146,33 +140,25 @@ def _compare_with_official(spool: NodeSpool, way: str, repeats: int) -> None:
         f"{r.of(lambda a, b: a / b)} × the official instrumentation",
         "≤ 1",
     )
-    if earlier:
-        r = _compare(rounds, 3)
-        row(
-            f"processor time that the probe adds to that request by {way}, beside {EARLIER}",
-            f"{r.piece * 1e3:.2f} ms; baseline {r.baseline * 1e3:.2f} ms",
-            f"{r.of(lambda a, b: a / b)} × the probe of {EARLIER}",
-            "≤ 1",
-        )
 
 
-def _compare(rounds: list[list[float]], other: int) -> Ratio:
-    """Of what the probe and the other kind add. `Ratio` drops its first pair."""
-    own, usual = (iter([one[kind] - one[0] for one in rounds]) for kind in (1, other))
+def _compare(rounds: list[list[float]]) -> Ratio:
+    """Of what the probe and the official packages add. `Ratio` drops its first pair."""
+    own, usual = (iter([one[kind] - one[0] for one in rounds]) for kind in (1, 2))
     return Ratio(own.__next__, usual.__next__, len(rounds) - 1)
 
 
 def _time_servers(
     spool: NodeSpool, way: str, endpoint: str, kinds: list[dict[str, Any]], chance: Random
 ) -> list[float]:
-    """Processor seconds for a request: alone, with the probe, the official packages, `EARLIER`.
+    """Processor seconds for a request: alone, with the probe, and with the official packages.
 
     The order is random, since two copies of one probe differ by their places in a fixed one.
     """
     with ExitStack() as stack:
         ports = {}  # by the number of the kind
         for n in chance.sample(range(len(kinds)), len(kinds)):
-            words = "node", "timed.cjs", way, ("", "", endpoint, "")[n]
+            words = "node", "timed.cjs", way, ("", "", endpoint)[n]
             ports[n] = stack.enter_context(spool.serve(*words, **kinds[n]))[1]
         for port in ports.values():
             _time_pages(port, N_WARMING)

@@ -6,7 +6,6 @@ python benchmarks/run.py pytest
 from __future__ import annotations
 
 import resource
-import shutil
 import subprocess
 import tempfile
 from functools import partial
@@ -14,8 +13,6 @@ from pathlib import Path
 
 from measuring import ENVIRONMENT, PYTHON, Ratio, row
 
-ROOT = Path(__file__).resolve().parents[1]
-RELEASE = "ed165520"
 N_TESTS = 300
 TESTS = f"""
 import pytest
@@ -85,9 +82,9 @@ def test_books(books, n):
 """
 
 
-def _measure(folder: str, *options: str, source: Path = ROOT / "src", n_failed: int = 0) -> float:
+def _measure(folder: str, *options: str, n_failed: int = 0) -> float:
     """Processor seconds of one run, without other plugins."""
-    environment = ENVIRONMENT | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONPATH": str(source)}
+    environment = ENVIRONMENT | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     command = [PYTHON, "-m", "pytest", "-q", *options]
     done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, check=False)
@@ -127,7 +124,6 @@ def plugin(_n_spans: int, repeats: int) -> None:
 
 
 def _compare_batches(folder: str, repeats: int) -> None:
-    release = _unpack_release(Path(folder))
     Path(folder, "library.py").write_text(DJANGO_APP)
     for name, every in (("few", 50), ("half", 2)):
         Path(folder, f"test_{name}.py").write_text(
@@ -139,8 +135,8 @@ def _compare_batches(folder: str, repeats: int) -> None:
         ("Django tests, half with a known N+1", "test_half.py", "--spanproof-instrument", 0),
     ):
         sides = []
-        for source, more in ((ROOT / "src", ["--spanproof-batch"]), (release, [])):
-            run = partial(_measure, folder, file, "-p", "spanproof", option, *more, source=source)
+        for more in (["--spanproof-batch"], []):
+            run = partial(_measure, folder, file, "-p", "spanproof", option, *more)
             if file == "test_half.py":
                 run(f"--spanproof-write-baseline={len(sides)}.json")
                 run = partial(run, f"--spanproof-baseline={len(sides)}.json")
@@ -149,27 +145,13 @@ def _compare_batches(folder: str, repeats: int) -> None:
         row(
             f"pytest --spanproof-batch on {N_TESTS} {work}",
             f"{r.piece:.1f} ms; baseline {r.baseline:.1f} ms",
-            f"{r.of(lambda a, b: a / b)} × what {RELEASE} adds to a test",
+            f"{r.of(lambda a, b: a / b)} × what checking each test alone adds",
             "≤ 0.33",
         )
 
 
 def _measure_added_ms(run: partial[float], folder: str, file: str) -> float:
     return (run() - _measure(folder, file)) / N_TESTS * 1000
-
-
-def _unpack_release(folder: Path) -> Path:
-    """Its source, with our compiled kernels if they have not changed, or else with its own."""
-    run, source = partial(subprocess.run, cwd=ROOT), folder / "release"
-    run(["git", "archive", "-o", folder / "release.zip", RELEASE], check=True)
-    shutil.unpack_archive(folder / "release.zip", source)
-    kernels = "src/spanproof/kernels"
-    if run(["git", "diff", "--quiet", RELEASE, "--", kernels], check=False).returncode:
-        install = [PYTHON, "-m", "pip", "install", "--quiet", "--no-deps", "--target"]
-        run([*install, folder / "built", source], check=True)
-        return folder / "built"
-    shutil.copytree(ROOT / kernels, source / kernels, dirs_exist_ok=True)
-    return source / "src"
 
 
 PARTS = {"pytest": plugin}

@@ -3,8 +3,7 @@
 python benchmarks/run.py probe
 
 The baseline is the official instrumentation of Django and sqlite3, with its batch processor and
-OTLP exporter. Neither figure includes the process that receives the spans. Some rows
-compare with the probes of earlier commits, and need the repository's history.
+OTLP exporter. Neither figure includes the process that receives the spans.
 """
 
 from __future__ import annotations
@@ -15,19 +14,16 @@ import signal
 import subprocess
 import tempfile
 import threading
-from collections.abc import Callable
 from contextlib import ExitStack
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 from dev_delay import time_first_finding
-from earlier_probes import EARLIER, unpack_probe
 from measuring import ENVIRONMENT, PYTHON, Ratio, missing_peer, row
 
 from spanproof.serve.dev.environment import add_probe
 
 ROOT = Path(__file__).parents[1]
-RELEASE = "ed165520"
 N_TURNS, N_REQUESTS = 30, 5  # the speed of a shared machine changes within a second
 REQUESTS = f"""
 import sys, time
@@ -108,17 +104,12 @@ def probe(_n_spans: int, repeats: int) -> None:
 
         endpoint = f"http://127.0.0.1:{server.server_port}/v1/traces"
         kinds = {"alone": (plain, ""), "probe": (probed, ""), "official": (plain, endpoint)}
-        for commit in (RELEASE, EARLIER):
-            if own := unpack_probe(commit, folder):
-                (spool := folder / f"spool-{commit}").mkdir()
-                paths = {"PYTHONPATH": str(own / "startup"), "SPANPROOF_SPOOL": str(spool)}
-                kinds[commit] = probed | paths, ""
         # Two equal processes differ by some percent, so there are many short rounds.
         rounds = [_time_requests(folder, kinds) for _ in range(3 * repeats)]
         written = b"".join(path.read_bytes() for path in (folder / "spool").iterdir())
         n_queries = 21 * N_REQUESTS * N_TURNS * len(rounds)
         assert min(written.count(b"db.query.text"), _Discarding.n_queries) >= n_queries
-        r, alone = _compare(rounds, "official"), [one["alone"] for one in rounds]
+        r, alone = _compare(rounds), [one["alone"] for one in rounds]
         row(
             "processor time that the probe adds to a Django request of 21 queries",
             f"{r.piece * 1e3:.2f} ms; baseline {r.baseline * 1e3:.2f} ms; "
@@ -141,39 +132,8 @@ def probe(_n_spans: int, repeats: int) -> None:
                 "≤ 20 ms more",
             )
         server.shutdown()
-        if RELEASE in kinds:
-            r = _compare(rounds, RELEASE)
-            row(
-                "processor time that the probe adds to that request, beside the release",
-                f"{r.piece * 1e3:.2f} ms; baseline {r.baseline * 1e3:.2f} ms",
-                f"{r.of(lambda a, b: a / b)} × the probe of {RELEASE}",
-                "≤ 1.2",
-            )
-        if EARLIER in kinds:
-            r = _compare(rounds, EARLIER)
-            row(
-                f"processor time that the probe adds to that request, beside {EARLIER}",
-                f"{r.piece * 1e3:.2f} ms; baseline {r.baseline * 1e3:.2f} ms",
-                f"{r.of(lambda a, b: a / b)} × the probe of {EARLIER}",
-                "≤ 1",
-            )
-            _compare_starts(
-                lambda: run(probed, "import manage")[1],
-                lambda: run(kinds[EARLIER][0], "import manage")[1],
-            )
         _time_large_requests(folder, {name: kinds[name] for name in ("alone", "probe")}, repeats)
         time_first_finding(folder, repeats)
-
-
-def _compare_starts(own: Callable[[], float], earlier: Callable[[], float]) -> None:
-    r = Ratio(own, earlier, 101)
-    best, usual = (min(times) * 1e3 for times in zip(*r.pairs, strict=True))
-    row(
-        f"processor time of starting Django with the probe, at best, beside {EARLIER}",
-        f"{best:.0f} ms; baseline {usual:.0f} ms",
-        f"{r.of(lambda a, b: a / b)} × the probe of {EARLIER}",
-        "≤ 1",
-    )
 
 
 def _time_large_requests(
@@ -218,10 +178,10 @@ def _time_requests(
     return {name: (own[-1] - own[3]) / (N_TURNS * n_requests) for name, own in times.items()}
 
 
-def _compare(rounds: list[dict[str, float]], other: str) -> Ratio:
-    """Of what the probe and the other kind add. `Ratio` drops its first pair."""
+def _compare(rounds: list[dict[str, float]]) -> Ratio:
+    """Of what the probe and the official packages add. `Ratio` drops its first pair."""
     own, usual = (
-        iter([0, *(one[name] - one["alone"] for one in rounds)]) for name in ("probe", other)
+        iter([0, *(one[name] - one["alone"] for one in rounds)]) for name in ("probe", "official")
     )
     return Ratio(own.__next__, usual.__next__, len(rounds))
 

@@ -205,7 +205,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import refinement
     import replays
     import serve_checks
-    import serve_release
+    import serve_real
     import services
     import shop
     import signals
@@ -270,7 +270,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
         nodes,
         engines,
         serve,
-        serve_release,
+        serve_real,
         serve_checks,
         page,
         mcp_tools,

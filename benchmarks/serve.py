@@ -45,7 +45,6 @@ class Server(NamedTuple):
     ports: dict[str, int]
     has_status: bool
     store: Path | None = None
-    has_index: bool = False
 
     def send(self, protocol: str, requests, rate: float = 0) -> list[float]:
         return send(protocol, self.ports[protocol], requests, rate)
@@ -81,16 +80,16 @@ class Server(NamedTuple):
                 break
             time.sleep(_POLL_S)
         deadline = time.monotonic() + TIMEOUT_S
-        while self.store and (left := _list_unfinished(self.store, has_index=self.has_index)):
+        while self.store and (left := _list_unfinished(self.store)):
             assert time.monotonic() < deadline, f"not sealed, or not indexed: {left}"
             time.sleep(_POLL_S)
         wait_until_idle(self.process.pid)
 
 
-def _list_unfinished(store: Path, *, has_index: bool) -> list[str]:
+def _list_unfinished(store: Path) -> list[str]:
     """The logs other than the open one, and the segments that have no file in `index/` yet."""
     logs = sorted(path.name for path in store.glob("*.log"))[:-1]
-    segments = list(store.glob("*.segment")) if has_index else []
+    segments = store.glob("*.segment")
     return logs + [s.name for s in segments if not (store / "index" / f"{s.stem}.index").exists()]
 
 
@@ -150,16 +149,14 @@ def start_rotel() -> AbstractContextManager[Server]:
 
 
 @contextmanager
-def start_spanproof(segment_size: object, *options: str, release: str = "") -> Iterator[Server]:
-    """The work tree, or else the program of a release, which has no index of spans."""
-
+def start_spanproof(segment_size: object, *options: str) -> Iterator[Server]:
     def command(http: str, grpc: str) -> list[str]:
         places = ("--data", data, "--http", http, "--grpc", grpc)
         sizes = ("--max-size", _UNLIMITED, "--segment-size", str(segment_size))
-        return [release or SPANPROOF, "serve", *places, *sizes, *options]
+        return [SPANPROOF, "serve", *places, *sizes, *options]
 
     with tempfile.TemporaryDirectory() as data, _start(command, has_status=True) as server:
-        yield server._replace(store=Path(data), has_index=not release)
+        yield server._replace(store=Path(data))
 
 
 def segment_bytes(n_spans: int) -> int:

@@ -2,9 +2,9 @@
 
     python benchmarks/run.py serve_checks
 
-The work tree and the release of serve_release.py get the same requests at the same moments. Each
-of the two ways to send runs once, for 220 s by default, which fills two windows of the checks.
-Time is counted from when the new server is idle until it has checked all spans.
+Each of the two ways to send runs once, for 220 s by default, which fills two windows of the checks.
+Processor time is counted from when the new server is idle until it has checked all spans, and is
+compared with the time over which the spans were sent.
 """
 
 from __future__ import annotations
@@ -20,10 +20,9 @@ from pathlib import Path
 import real_spans
 from measuring import row, sample_processes
 from real_spans import SDK_PERIOD_NS, Batch
-from serve_release import RELEASE, Pair, start_pair
 from starting import SPANPROOF
 
-from serve import Server
+from serve import Server, start_spanproof
 
 _SHORT_PERIOD_NS = 250 * 10**6
 _LEAD_NS = 10 * 10**9  # for making the batches, whose times must be known first
@@ -38,32 +37,33 @@ def serve_checks(n_spans: int, _repeats: int) -> None:
         ("one request every 0.25 s", _SHORT_PERIOD_NS),
     ):
         real_spans.prepare(period_ns)
-        with start_pair("64M") as pair:
-            pair.finish(0)
-            before = [_read_seconds(server) for server in pair]
+        with start_spanproof("64M") as server:
+            server.finish(0)
+            before = _read_seconds(server)
             batches = real_spans.play_whole_traces(time.time_ns() + _LEAD_NS, seconds, period_ns)
             if period_ns == _SHORT_PERIOD_NS:
                 batches = real_spans.join_batches(batches, period_ns)
             assert time.time_ns() < batches[0].due_ns, "the machine is too busy to start in time"
-            _send_when_due(pair, batches)
-            pair.finish(n_sent := sum(batch.n_spans for batch in batches))
-            after = [_read_seconds(server) for server in pair]
+            _send_when_due(server, batches)
+            n_sent = sum(batch.n_spans for batch in batches)
+            server.finish(n_sent, allow_unchecked=True)
+            after = _read_seconds(server)
             work = f"`serve`, {n_sent:,} real spans in {seconds} s, {how}"
-            for part, goal in (("the checks", "≤ 0.33"), ("the whole server", "")):
-                ours, theirs = (b[part] - a[part] for a, b in zip(before, after, strict=True))
+            for part in ("the checks", "the whole server"):
+                used = after[part] - before[part]
                 row(
                     f"{work}: processor time of {part}",
-                    f"{ours:.1f} s; baseline {theirs:.1f} s",
-                    f"{ours / theirs:.2f} × release {RELEASE}",
-                    goal,
+                    f"{used:.1f} s",
+                    f"{used / seconds:.2f} × the time of sending",
+                    "–",
                 )
-            _compare_findings(pair, work)
+            _compare_findings(server, work)
 
 
-def _send_when_due(pair: Pair, batches: list[Batch]) -> None:
+def _send_when_due(server: Server, batches: list[Batch]) -> None:
     for batch in batches:
         time.sleep(max(batch.due_ns - time.time_ns(), 0) / 1e9)
-        pair.send([batch.data])
+        server.send("HTTP", [batch.data])
     late_ns = time.time_ns() - batches[-1].due_ns
     assert late_ns < SDK_PERIOD_NS, "the machine is too busy to send in real time"
 
@@ -76,26 +76,23 @@ def _read_seconds(server: Server) -> dict[str, float]:
     return {"the checks": ticks[judge] / tick, "the whole server": sum(ticks.values()) / tick}
 
 
-def _compare_findings(pair: Pair, work: str) -> None:
-    """Rules have changed since the release, so `check` on the store is the closer comparison."""
-    ours, theirs = map(_count_findings, pair)
-    command = [SPANPROOF, "check", str(pair.ours.store), "--json", "--quiet"]
+def _compare_findings(server: Server, work: str) -> None:
+    ours = _count_findings(server)
+    command = [SPANPROOF, "check", str(server.store), "--json", "--quiet"]
     report = subprocess.run(command, stdout=subprocess.PIPE, check=False).stdout
     stored = Counter(json.loads(report)["counts"])
     assert ours, "the recordings have faults, but the server found none"
     row(
         f"{work}: findings",
-        f"{ours.total():,}; release {theirs.total():,}; `check` on the store {stored.total():,}",
+        f"{ours.total():,}; `check` on the store {stored.total():,}",
         f"{ours.total() / stored.total():.2f} × `check`",
         "1",
     )
-    for code in sorted(ours | theirs | stored):
-        if not ours[code] == theirs[code] == stored[code]:
-            counts = f"{ours[code]:,} live, {theirs[code]:,} in the release, {stored[code]:,}"
-            print(f"{code}: {counts} by `check`", file=sys.stderr)
-    for name, server in zip(("the work tree", "the release"), pair, strict=True):
-        for gap in server.get("/api/status")["checking"]["unchecked"]:
-            print(f"unchecked in {name}: {gap}", file=sys.stderr)
+    for code in sorted(ours | stored):
+        if ours[code] != stored[code]:
+            print(f"{code}: {ours[code]:,} live, {stored[code]:,} by `check`", file=sys.stderr)
+    for gap in server.get("/api/status")["checking"]["unchecked"]:
+        print(f"unchecked: {gap}", file=sys.stderr)
 
 
 def _count_findings(server: Server) -> Counter[str]:

@@ -19,7 +19,7 @@ _OF_TOOL: Final = "{0}; asked again {2}; {3}"
 _UNPACKED: Final = "without compression: {1}"
 _LARGE: Final = "as large"
 _WITH_FILE: Final = "{0}, writing {2}"
-_SINGLE_CHECKS: Final = "release ed165520, which checks each test alone: {1}"
+_SINGLE_CHECKS: Final = "checking each test alone: {1}"
 _DISCARDING: Final = "rotel, discarding them: {1}"
 
 
@@ -107,10 +107,10 @@ SECTIONS: Final = (
             Row("serve_latency", 0, "99th percentile of acknowledgements by HTTP, at half of the "
                 "highest load", "rotel, discarding the same load: {1}", LONGER, "{0} at {2}"),
             Row("serve_latency", 1, "The same by gRPC", "rotel: {1}", LONGER, "{0} at {2}"),
-            Row("serve_queries", 0, "Search 10,000,000 real spans for one service's errors", "–",
-                "", _WITH_FIRST),
+            Row("serve_queries", 0, "Search 10,000,000 real spans for one service's errors",
+                "the first time: {1}", LONGER),
             Row("serve_queries", 2, "Count the services and endpoints of 10,000,000 real spans",
-                "–", "", _WITH_FIRST),
+                "the first time: {1}", LONGER),
             Row("serve_memory", 0, "Memory after checking and searching 10,000,000 real spans",
                 "after a tenth: {1}", "as large"),
         ),
@@ -278,18 +278,18 @@ SECTIONS: Final = (
         (
             Row("probe", 0, "Processor time added to a Django request of 21 queries",
                 "by the official instrumentation and exporter: {1}", LONGER, "{0}, to {2}"),
-            Row("probe", 6, "A Django request that loads 10,000 objects", "without the probe: {1}",
+            Row("probe", 3, "A Django request that loads 10,000 objects", "without the probe: {1}",
                 LONGER),
             Row("probe", 1, "Start an empty Python process", "without the probe: {1}", LONGER,
                 "{0}, or {2} more"),
             Row("probe", 2, "Start Python and set up Django", "without the probe: {1}", LONGER,
                 "{0}, or {2} more"),
-            Row("probe", 7, "From a request to its finding, with two busy processes for each core",
+            Row("probe", 4, "From a request to its finding, with two busy processes for each core",
                 "on an idle machine: {1}", LONGER),
             Row("node_probe", 0, "Processor time added to an Express request of 21 queries by pg",
                 "by the official instrumentations and exporter: {1}", LONGER, "{0}, to {2}"),
-            Row("node_probe", 2, "The same by Kysely", "likewise: {1}", LONGER, "{0}, to {2}"),
-            Row("node_probe", 4, "A page of 21 queries by Drizzle, under `next dev`",
+            Row("node_probe", 1, "The same by Kysely", "likewise: {1}", LONGER, "{0}, to {2}"),
+            Row("node_probe", 2, "A page of 21 queries by Drizzle, under `next dev`",
                 "without the probe: {1}", LONGER),
             Row("java_extension", 0, "Processor time of a Spring request of 16 queries for lazy "
                 "collections", "with Java's agent alone: {1}", LONGER),
@@ -321,11 +321,11 @@ SECTIONS: Final = (
             Row("dev_races", 4, "Peak disk, likewise; the stored spans grow until `--max-size`",
                 "the first half: {1}", _LARGE),
             Row("large_races", 0, "`dev --races` on 24 writing requests of pretix, from the first "
-                "until all are raced", "release 34c29b81: {2}, for {3}", FASTER, "{0}, for {1}"),
+                "until all are raced", "the goal: {1}", LONGER, "{0}, for {2}"),
             Row("large_races", 1, "From the first of those until the report",
-                "release 34c29b81: {1}"),
+                "the goal: {1}", LONGER),
             Row("large_races", 2, "From the first of those until the first proven race",
-                "release 34c29b81: {1}"),
+                "the goal: {1}", LONGER),
         ),
         "The times of `assert_no_race` include creating and dropping the copy, on a PostgreSQL "
         "with default settings. It is the worst case: the requests have no race and no "
@@ -335,7 +335,7 @@ SECTIONS: Final = (
         "Python's full garbage collection is set to come in the same writing request with and "
         "without `--races`. Differences of 10 ms are within the noise. pretix has 154 tables, "
         "and runs under gunicorn, on PostgreSQL and Redis. Its client does not pause, and the "
-        "median of five runs of each version counts.",
+        "median of five runs counts.",
     ),
 )  # fmt: skip
 
