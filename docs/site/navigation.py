@@ -131,9 +131,6 @@ GROUPS: Final = {
         "docs/reference/protocols": "Protocol tables",
         "docs/reference/languages": "Process languages",
         "docs/reference/accuracy-methods": "How accuracy was measured",
-        "docs/reference/upgrading": "Upgrading",
-        "docs/reference/changed-verdicts": "Verdicts that changed",
-        "docs/reference/latest-verdicts": "Verdicts that changed since 34c29b81",
     },
     "Project": {
         "examples/README": "Examples",

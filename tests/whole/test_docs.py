@@ -107,7 +107,6 @@ def test_generated_pages_are_fresh() -> None:
             "accuracy-methods.md",
         ),
         *("collector-balance.md", "ranking.md", "builds.md"),
-        *("upgrading.md", "changed-verdicts.md", "latest-verdicts.md"),
     }
 
 
