@@ -69,10 +69,9 @@ def test_which_commands_have_an_option_and_that_it_is_the_same(flag):
     assert flag == "--format" or len({action.help for action in same}) == 1
 
 
-def test_short_and_older_names():
+def test_short_names():
     assert actions("-o") == actions("--output")
     assert actions("-q") == actions("--quiet")
-    assert actions("--names") == {"check": actions("--config")["check"]}
     assert set(actions("--mapping")) == {"consistency", "history"}
     assert HAVE["--json"] == {n for n, a in actions("--format").items() if "json" in a.choices}
 
@@ -267,12 +266,12 @@ def test_a_check_of_one_trace_notes_what_it_cannot_see(folder):
         "refine é.csp --json",
     ],
 )
-def test_json_that_was_released_as_ascii_stays_ascii(words, folder):
+def test_json_is_utf8_in_every_command(words, folder):
     script = 'print "é"\nassert STOP [T= (if "é" == "" then STOP else STOP)\n'
     (folder.path / "é.csp").write_text(script, "utf-8")
     answer = folder.run(f"spanproof {words}")
-    assert answer.out.isascii()
-    assert not json.dumps(json.loads(answer.out), ensure_ascii=False).isascii()
+    assert "é" in answer.out
+    assert json.loads(answer.out)
 
 
 def test_convert_takes_its_output_either_way(folder):
@@ -283,11 +282,20 @@ def test_convert_takes_its_output_either_way(folder):
     assert folder.run(f"spanproof convert {TRACE}").status == 2
 
 
-def test_the_output_of_a_protocol_is_still_its_trace(folder):
-    assert folder.run("spanproof run paxos -o old.json").out.startswith("passed")
-    folder.run("spanproof run paxos --traces new.json -o report.json")
-    assert (folder.path / "old.json").read_bytes() == (folder.path / "new.json").read_bytes()
-    assert json.loads((folder.path / "report.json").read_text())["verdict"] == "holds"
+def test_the_output_of_a_protocol_is_its_answer(folder):
+    folder.run("spanproof run paxos -o alone.json")
+    folder.run("spanproof run paxos --traces trace.json -o report.json")
+    for name in ("alone.json", "report.json"):
+        assert json.loads((folder.path / name).read_text())["verdict"] == "holds"
+    assert len(spanproof.read(folder.path / "trace.json")) > 0
+
+
+@pytest.mark.parametrize("system", ["paxos", "cap"])
+def test_an_output_named_like_a_trace_is_refused_before_the_run(system, folder):
+    answer = folder.run(f"spanproof run {system} -o run.jsonl")
+    assert answer.status == 2
+    assert "use --traces run.jsonl" in answer.err
+    assert not (folder.path / "run.jsonl").exists()
 
 
 def test_info_leaves_out_zeros_only_in_text(folder):

@@ -84,7 +84,7 @@ def test_every_example_parses(line):
 
 
 def test_examples_belong_to_commands_that_exist():
-    assert BRIEFS.keys() == {*tree.all_commands(), "warmup"}
+    assert BRIEFS.keys() == {*tree.all_commands()}
 
 
 def test_the_formats_are_listed_once(folder):
@@ -94,7 +94,7 @@ def test_the_formats_are_listed_once(folder):
 
 def test_the_list_of_commands_has_every_subcommand(folder):
     listed = re.findall(r"^  (\S+)  +\S", folder.run("spanproof help commands").out, re.MULTILINE)
-    assert listed == [*COMMANDS, "warmup", *tree.subcommands("run"), *tree.subcommands("lts")]
+    assert listed == [*COMMANDS, *tree.subcommands("run"), *tree.subcommands("lts")]
 
 
 def test_paragraphs_are_wrapped_and_tables_are_kept():

@@ -32,7 +32,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     sys.modules.pop("planted", None)
 
 
-@pytest.mark.parametrize("command", ["check", "check --names ''", "consistency"])
+@pytest.mark.parametrize("command", ["check", "check --config ''", "consistency"])
 def test_settings_that_nobody_named_import_nothing(folder: Folder, command: str) -> None:
     answer = folder.run(f"spanproof {command} {TRACE}")
     assert answer.status == 2
@@ -40,7 +40,7 @@ def test_settings_that_nobody_named_import_nothing(folder: Folder, command: str)
     assert not (folder.path / "imported").exists()
 
 
-@pytest.mark.parametrize("command", ["check --names", "consistency --mapping"])
+@pytest.mark.parametrize("command", ["check --config", "consistency --mapping"])
 def test_settings_that_were_named_may(folder: Folder, command: str) -> None:
     assert folder.run(f"spanproof {command} spanproof.toml {TRACE}").status != 2
     assert (folder.path / "imported").exists()

@@ -76,7 +76,7 @@ def test_each_seed_of_a_sweep_has_a_command_that_fails(run):
 
 
 def test_the_certificate_of_flp_is_accepted(run):
-    (command,) = commands(run("run flp --protocol paxos --n 2 --runs 1")[1])
+    (command,) = commands(run("run flp --protocol paxos --nodes 2 --runs 1")[1])
     assert run(f"{command} --steps 1000")[1].startswith("accepted: no node decides")
 
 

@@ -14,10 +14,12 @@ import pytest
 from tests.support.paths import ROOT
 from tests.support.ports import reserve_two_ports
 
+import spanproof
 from spanproof.errors import UsageError
 from spanproof.findings import Verdict
 from spanproof.runtime.stores import STORES
 from spanproof.runtime.stores.interleavings import INTERLEAVINGS
+from spanproof.runtime.stores.workload import Workload
 from spanproof.topics.stores.workload import workload
 from spanproof.vocabulary.consistency import LEVELS, TRANSACTIONS
 
@@ -41,14 +43,25 @@ def test_replicas_that_keep_up_are_linearizable():
     assert verdict("replicas", "linearizable") is Verdict.HOLDS
 
 
-@pytest.mark.parametrize("name", ["kept.jsonl", "kept.otlp"])
-def test_traces_are_appended_and_only_the_new_run_is_judged(name, tmp_path):
-    path, kept = tmp_path / name, b""
-    for _ in range(2):
-        assert verdict("replicas", "linearizable", operations=40, output=str(path)) is Verdict.HOLDS
-        before, kept = kept, path.read_bytes()
-        assert kept.startswith(before)
-        assert len(kept) > len(before)
+@pytest.mark.parametrize("name", ["kept.jsonl", "kept.otlp", "kept.parquet"])
+def test_traces_replace_their_file(name, tmp_path):
+    path, runs = tmp_path / name, []
+    for n in (80, 40):
+        assert verdict("replicas", "linearizable", operations=n, output=str(path)) is Verdict.HOLDS
+        runs.append(len(spanproof.read(path)))
+    assert runs[1] < runs[0]
+
+
+def test_an_interrupted_run_keeps_the_earlier_traces(tmp_path, monkeypatch):
+    def interrupt(_workload, _tracer):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(Workload, "run", interrupt)
+    path = tmp_path / "kept.jsonl"
+    path.write_text("earlier")
+    with pytest.raises(KeyboardInterrupt):
+        verdict("replicas", "linearizable", output=str(path))
+    assert path.read_text() == "earlier"
 
 
 @pytest.mark.parametrize("fault", ["lag", "split"])

@@ -40,7 +40,7 @@ RUNS: Final[dict[str, str | None]] = {  # None: it needs a server or is one
     "run paxos": "--seed 1 --mutant own-value --save /dev/null",
     "run busy-beaver": "1x2",
     "run failures": "--protocols two-phase-commit --models byzantine --runs 2",
-    "run flp": "--protocol wait-for-all --n 2 --runs 1 --save /dev/null",
+    "run flp": "--protocol wait-for-all --nodes 2 --runs 1 --save /dev/null",
     "run meta-tracing": "--depth 1 --repeats 1",
     "run mutants": "own-value",
     "run parallel": "cpu --on threads --workers 1 --tasks 1 --repeats 1",

@@ -142,13 +142,6 @@ def test_a_limit_bounds_the_list_and_never_the_counts():
     assert early == sorted(early, reverse=True)
 
 
-def test_there_is_nothing_to_warm_up(capsys):
-    assert cli.main(["warmup"]) == 0
-    assert capsys.readouterr().out.startswith("nothing to do")
-    assert cli.main(["help", "commands"]) == 0
-    assert "\n  warmup " in capsys.readouterr().out  # as released
-
-
 @pytest.mark.extended
 @pytest.mark.parametrize("suffix", ["pb", "jsonl", ""])
 @pytest.mark.parametrize("path", [LATE_CLOCK, EARLY_CONSUMERS], ids=["holds", "violated"])

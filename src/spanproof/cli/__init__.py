@@ -50,7 +50,6 @@ COMMANDS: Final = {  # name: what it does; its code is the module of that name h
     "completion": "print a completion script for bash, zsh or fish",
     "help": "list the commands or the input formats, or describe a command",
 }
-RETIRED: Final = {"warmup": "do nothing (kept for old scripts)"}  # released; not in the manual
 _COMMON: Final = (
     "dev", "check", "serve", "why", "show", "critical-path", "record", "info", "convert", "explain",
 )  # fmt: skip
@@ -179,7 +178,7 @@ def main(argv: list[str] | None = None) -> int:
 
             sys.stdout.write(details())
         return 0
-    if command not in (*COMMANDS, *RETIRED):
+    if command not in COMMANDS:
         from spanproof.cli.unknown import refuse_command
 
         return refuse_command(command, rest)

@@ -155,13 +155,10 @@ def format_of(path: str, formats: Sequence[str]) -> str:
 
 
 def as_json(value: object, *, indent: int | None = 2) -> str:
-    """The value as a JSON document in ASCII; with `indent=None`, as one line.
+    """The value as a JSON document; with `indent=None`, as one line."""
+    from spanproof.drawing.json_text import written
 
-    Reports that were released as UTF-8 are strings that `drawing.json_text` has written.
-    """
-    import json
-
-    return json.dumps(value, indent=indent) + "\n"
+    return written(value, indent=indent, hides=False)
 
 
 def as_json_lines(values: Iterable[object]) -> Iterator[str]:

@@ -53,7 +53,7 @@ def parser() -> argparse.ArgumentParser:
         help="the input is a window of a longer run, and spans on that side of it may be missing; "
         "what they can explain is unknown instead of an error",
     )
-    options.add_config(parser, "--names")
+    options.add_config(parser)
     add_outputs(parser)
     _add_choice(parser)
     _add_threads(parser)

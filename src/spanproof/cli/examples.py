@@ -245,9 +245,9 @@ _PROCESSES: Final = {
         'spanproof cspm model.csp --print "card(Events)"',
     ),
     "run process": Brief(
-        "--seed --interactive --steps",
+        "--seed --by-hand --steps",
         "spanproof run process model.ccs:System --seed 1 --steps 10",
-        "spanproof run process model.csp:System --interactive",
+        "spanproof run process model.csp:System --by-hand",
     ),
     "lts": Brief(
         "",
@@ -343,7 +343,6 @@ _OTHERS: Final = {
         'eval "$(spanproof completion zsh)"   # in ~/.zshrc, after compinit',
         "spanproof completion fish > ~/.config/fish/completions/spanproof.fish",
     ),
-    "warmup": Brief(""),
 }
 
 BRIEFS: Final = _TRACES | _PROGRAMS | _STORES | _PROCESSES | _MACHINES | _OTHERS

@@ -4,7 +4,7 @@ traces."""
 from __future__ import annotations
 
 import argparse
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from spanproof.table import Table
 
 _FORMATS: Final = ("text", "json", "svg")
-TRACE_EXTENSIONS: Final = (
+_TRACE_EXTENSIONS: Final = (
     ".json",
     ".jsonl",
     ".ndjson",
@@ -34,17 +34,17 @@ def add_outputs(parser: argparse.ArgumentParser, traces: str) -> None:
     options.add_traces(group, traces)
 
 
-def output(args: argparse.Namespace) -> Output:
+def output(args: argparse.Namespace, inputs: str | Sequence[str] = ()) -> Output:
     """Raises UsageError, before anything runs, for a file that cannot be written."""
     from spanproof.errors import UsageError
 
-    if args.traces and not args.traces.lower().endswith(TRACE_EXTENSIONS):
+    if args.traces and not args.traces.lower().endswith(_TRACE_EXTENSIONS):
         raise UsageError(
             f"{args.traces}: unknown file extension", "write .jsonl, .otlp or .parquet"
         )
     if args.picture and not args.picture.lower().endswith(".svg"):
         raise UsageError(f"{args.picture}: --picture writes only SVG", "use the extension .svg")
-    if not args.format and args.output.lower().endswith(TRACE_EXTENSIONS[1:]):
+    if not args.format and args.output.lower().endswith(_TRACE_EXTENSIONS[1:]):
         raise UsageError(
             f"{args.output}: -o writes the report, not traces",
             f"use --traces {shell_line(args.output)}",
@@ -55,7 +55,7 @@ def output(args: argparse.Namespace) -> Output:
             raise UsageError(f"{path} is named for two outputs", "give each its own file")
         if not Path(path).parent.is_dir():
             raise UsageError(f"{path}: there is no such directory", "check the path")
-    return options.output(args)
+    return options.output(args, inputs)
 
 
 def write_extras(

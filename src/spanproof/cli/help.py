@@ -6,7 +6,7 @@ import argparse
 import sys
 from typing import Final
 
-from spanproof.cli import RETIRED, main, usage
+from spanproof.cli import main, usage
 from spanproof.cli.screens import format_rows, format_text
 
 FORMATS_READ: Final = {
@@ -52,7 +52,7 @@ def format_commands() -> str:
     from spanproof.cli.tree import subcommands
 
     lists = {
-        "spanproof COMMAND": subcommands() | RETIRED,
+        "spanproof COMMAND": subcommands(),
         "spanproof run SYSTEM": subcommands("run"),
         "spanproof lts ACTION": subcommands("lts"),
     }

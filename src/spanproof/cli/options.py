@@ -30,7 +30,6 @@ def add_output(
     *,
     color: bool = False,
     by_extension: bool = True,
-    file_help: str = _FILE_HELP,
 ) -> argparse._ArgumentGroup:
     """Add -o, --format, --json, --color and -q; return their group, for further options.
 
@@ -39,7 +38,7 @@ def add_output(
     """
     group = parser.add_argument_group("output")
     parser.set_defaults(formats=formats, by_extension=by_extension, color="auto")
-    add_output_file(group, file_help, "-")
+    add_output_file(group, _FILE_HELP, "-")
     default = f"by the extension of -o FILE, else {formats[0]}" if by_extension else formats[0]
     group.add_argument(
         "--format",
@@ -122,10 +121,9 @@ def ascii_only(args: argparse.Namespace) -> bool:
     return args.ascii or (args.output == "-" and not speaks_unicode())
 
 
-def add_config(parser: argparse._ActionsContainer, *older_names: str) -> None:
+def add_config(parser: argparse._ActionsContainer) -> None:
     parser.add_argument(
         "--config",
-        *older_names,
         metavar="FILE",
         help="read the project's settings from this TOML file (default: spanproof.toml, or "
         "[tool.spanproof] in the nearest pyproject.toml)",

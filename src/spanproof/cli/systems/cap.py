@@ -40,7 +40,7 @@ def parser() -> argparse.ArgumentParser:
         help="the stores to compare (default: seven, covering every kind)",
     )
     parser.add_argument(
-        "--n", "--nodes", type=options.rows, default=5, metavar="N", help="nodes (default: 5)"
+        "--nodes", type=options.rows, default=5, metavar="N", help="nodes (default: 5)"
     )
     parser.add_argument(
         "--rate",
@@ -84,13 +84,13 @@ def run(args: argparse.Namespace) -> int:
 
     output = experiments.output(args)
     deadline_ns = nanoseconds(args.deadline, "--deadline")
-    if not (3 <= args.n <= _N_MAX and 10 <= args.rate <= _RATE_MAX):
-        raise UsageError(f"--n must be from 3 to {_N_MAX}, and --rate from 10 to {_RATE_MAX}")
+    if not (3 <= args.nodes <= _N_MAX and 10 <= args.rate <= _RATE_MAX):
+        raise UsageError(f"--nodes must be from 3 to {_N_MAX}, and --rate from 10 to {_RATE_MAX}")
     if not 100 * MS <= deadline_ns <= 2 * SECOND:
         raise UsageError("--deadline must be from 100ms to 2s")
     if args.pipeline == "sdk":
         _expect_sdk()
-    schedule = Schedule(args.n, args.seed, args.rate, deadline_ns)
+    schedule = Schedule(args.nodes, args.seed, args.rate, deadline_ns)
     named = map(schedule.store, args.stores.split(",") if args.stores else schedule.defaults)
     stores = []
     for store in {store.label: store for store in named}.values():

@@ -42,7 +42,7 @@ def parser() -> argparse.ArgumentParser:
         "--models", metavar="NAME,…", help="the failure models to use (default: all)"
     )
     parser.add_argument(
-        "--n", "--nodes", type=options.rows, default=3, metavar="N", help="nodes (default: 3)"
+        "--nodes", type=options.rows, default=3, metavar="N", help="nodes (default: 3)"
     )
     parser.add_argument(
         "--runs",
@@ -74,7 +74,7 @@ def run(args: argparse.Namespace) -> int:
         for name in chosen:
             stack.enter_context(owned(name))
         found = failures.matrix(
-            chosen, models, args.n, range(args.seed, args.seed + args.runs), doing
+            chosen, models, args.nodes, range(args.seed, args.seed + args.runs), doing
         )
     experiments.write_extras(args, lambda: failures.svg(found), lambda: failures.traces(found))
     forms: Forms = {

@@ -48,7 +48,7 @@ def parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--protocol", metavar="P", help="the protocol to search; --help lists them (default: paxos)"
     )
-    parser.add_argument("--n", "--nodes", type=options.rows, metavar="N", help="nodes (default: 3)")
+    parser.add_argument("--nodes", type=options.rows, metavar="N", help="nodes (default: 3)")
     parser.add_argument(
         "--window",
         type=options.rows,
@@ -103,6 +103,15 @@ def _protocol(name: str, *, from_file: bool = False) -> Protocol:
     return loaded(name, Protocol, "a binary consensus protocol", [*_OURS, *_ALIASES, *NAIVE])
 
 
+def _check_search(args: argparse.Namespace, n_nodes: int) -> None:
+    from spanproof.errors import UsageError
+
+    if args.steps:
+        raise UsageError("--steps applies only to a replay", "add --replay CERTIFICATE")
+    if not 2 <= n_nodes <= _N_MAX or (args.window or 1) > _WINDOW_MAX:
+        raise UsageError(f"--nodes must be from 2 to {_N_MAX}, and --window at most {_WINDOW_MAX}")
+
+
 def run(args: argparse.Namespace) -> int:
     from spanproof.cli.loading import owned
     from spanproof.errors import UsageError
@@ -116,11 +125,8 @@ def run(args: argparse.Namespace) -> int:
     if args.replay:
         return _replay(args)
     output = experiments.output(args)
-    name, n_nodes, seed = args.protocol or "paxos", args.n or 3, args.seed or 0
-    if args.steps:
-        raise UsageError("--steps applies only to a replay", "add --replay CERTIFICATE")
-    if not 2 <= n_nodes <= _N_MAX or (args.window or 1) > _WINDOW_MAX:
-        raise UsageError(f"--n must be from 2 to {_N_MAX}, and --window at most {_WINDOW_MAX}")
+    name, n_nodes, seed = args.protocol or "paxos", args.nodes or 3, args.seed or 0
+    _check_search(args, n_nodes)
     protocol = _protocol(name)
     setup, began = setup_for(protocol, n_nodes), time.perf_counter()
     path = replay = None
@@ -172,7 +178,7 @@ def _replay(args: argparse.Namespace) -> int:
     output = options.output(args, args.replay, ("text", "json"))
     saved = replayer.read(args.replay)
     protocol = _protocol(args.protocol or saved["protocol"], from_file=not args.protocol)
-    if (protocol.name, args.n or saved["nodes"]) != (saved["protocol"], saved["nodes"]):
+    if (protocol.name, args.nodes or saved["nodes"]) != (saved["protocol"], saved["nodes"]):
         raise UsageError(
             f"{args.replay} is a certificate for {saved['protocol']!r:.40} on {saved['nodes']} "
             "nodes"

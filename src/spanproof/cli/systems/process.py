@@ -33,9 +33,7 @@ def parser() -> argparse.ArgumentParser:
     how = parser.add_mutually_exclusive_group()
     how.add_argument("--seed", type=int, default=0, metavar="N", help="random seed (default: 0)")
     how.add_argument("--random", action="store_true", help="draw a new seed, and print it")
-    how.add_argument(
-        "--by-hand", "--interactive", action="store_true", help="choose each step yourself"
-    )
+    how.add_argument("--by-hand", action="store_true", help="choose each step yourself")
     parser.add_argument(
         "--steps",
         type=options.rows,

@@ -5,12 +5,10 @@ from __future__ import annotations
 import argparse
 import json
 import sys
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from spanproof.cli import options, protocols, usage
+from spanproof.cli import experiments, options, protocols, usage
 from spanproof.cli.answers import Answer, Forms, as_json
-from spanproof.cli.experiments import TRACE_EXTENSIONS
 from spanproof.cli.progress import doing
 from spanproof.findings.printable import printable, shell_line
 
@@ -95,13 +93,7 @@ def parser(name: str) -> argparse.ArgumentParser:
         metavar="FILE",
         help="replay a saved schedule; add --mutant none to replay it without its bug",
     )
-    group = options.add_output(
-        parser,
-        ("text", "json"),
-        "with --seeds, json has one line per seed",
-        file_help="without --traces, a FILE with an extension of traces (.json, .jsonl, .otlp, "
-        ".parquet) gets the run's trace; any other FILE gets the answer",
-    )
+    group = options.add_output(parser, ("text", "json"), "with --seeds, json has one line per seed")
     group.add_argument(
         "--traces",
         metavar="FILE",
@@ -133,23 +125,14 @@ def run(args: argparse.Namespace) -> int:
             f"--{given[0]} cannot be used with {'--replay' if args.replay else 'a file of cases'}",
             "remove it",
         )
-    args.output = args.output or "-"  # release 0.2.0 accepts an empty name
     if args.cases:
         return _cases(args)
-    if args.traces is None and args.output.lower().endswith(TRACE_EXTENSIONS):
-        args.traces, args.output = args.output, "-"  # the meaning of -o in release 0.2.0
-    if args.traces:
-        if not args.traces.lower().endswith(TRACE_EXTENSIONS):
-            raise UsageError(
-                f"{args.traces}: unknown file extension", f"write {', '.join(TRACE_EXTENSIONS)}"
-            )
-        if args.seeds and "{seed}" not in args.traces:
-            raise UsageError(
-                "--seeds writes one trace per seed", "put {seed} in the name: -o 'run-{seed}.jsonl'"
-            )
-        if Path(args.traces).resolve() == Path(args.output).resolve():
-            raise UsageError(f"{args.traces} is named for two outputs", "give each its own file")
-    output = options.output(args, args.replay or ())
+    if args.traces and args.seeds and "{seed}" not in args.traces:
+        raise UsageError(
+            "--seeds writes one trace per seed",
+            "put {seed} in the name: --traces 'run-{seed}.jsonl'",
+        )
+    output = experiments.output(args, args.replay or ())
     args.format = output.format
     with owned(args.protocol), owned(args.strategy or ""):
         answer = _replay(args) if args.replay else _search(args)

@@ -74,7 +74,7 @@ def proved(
     except TooLargeError:
         raise UsageError(
             f"{setup.protocol.name} on {setup.n_nodes} nodes has over {most:,} configurations",
-            "lower --n or --window, or raise --max-configurations",
+            "lower --nodes or --window, or raise --max-configurations",
         ) from None
     valences = {
         each: graph.valence_of(processes.initial(each)) or 0 for each in all_inputs(processes)

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int64, Integers
+from spanproof.findings.durations import plural
 from spanproof.history.operations import History
 from spanproof.history.transactions import Transactions
 
@@ -19,6 +20,9 @@ class Left(NamedTuple):
 
     n: int
     rows: tuple[int, ...]
+
+    def describe(self, reason: str) -> str:
+        return f"{plural(self.n, 'span')} left out: {reason}"
 
 
 def left(rules: dict[str, Integers]) -> dict[str, Left]:

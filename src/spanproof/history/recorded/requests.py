@@ -20,12 +20,12 @@ from spanproof.history.recorded.cells import Pool
 from spanproof.history.recorded.mapping import Mapping
 from spanproof.history.recorded.outcomes import Ends, ends
 from spanproof.history.recorded.places import Places
-from spanproof.history.recorded.reasons import NO_ANSWER, NO_KEY, UNKNOWN_CHANGE
 from spanproof.history.recorded.selection import returns, selected
 from spanproof.history.recorded.values import BARE, OBSERVING, Values, pool_of, values
 from spanproof.vocabulary.consistency import BY_ONE, OBJECTS
 
 TRIES: Final = "parts of a call that another span records"
+_NO_KEY: Final = "without a key"
 NO_ANSWERS: Final = "no span records an answer"
 VALUES: Final = "values"
 
@@ -71,7 +71,7 @@ def gathered(places: Places, mapping: Mapping) -> Gathered:
         keys, texts = places.first_name(mapping.key)
     rows = found.rows & (keys >= 0)
     parts = named_by_another(places, found.rows & ~rows, rows, found.f)
-    left_out[NO_KEY] = np.flatnonzero(found.rows & ~rows & ~parts)
+    left_out[_NO_KEY] = np.flatnonzero(found.rows & ~rows & ~parts)
     done = ends(places, mapping, rows)
     alike = keys.astype(np.int64) * len(functions) + found.f
     grouped = calls(places, mapping, rows, alike, done.outcome)
@@ -82,17 +82,17 @@ def gathered(places: Places, mapping: Mapping) -> Gathered:
     asked = _asked(grouped, (found.f, keys), done, told, observes, places)
 
     mute = observes[asked.f] & (~asked.values.ret.there | (asked.outcome != Outcome.OK))
-    left_out[NO_ANSWER] = asked.row[mute]
+    left_out["reads without a recorded answer"] = asked.row[mute]
     blind = ~bare[asked.f] & ~asked.values.arg.there & (asked.outcome != Outcome.FAIL)
     blind &= ~mute & (mapping.object in OBJECTS)  # a user's functions may need no argument
     strange = distinct(keys[found.strange])
     unknown = np.isin(asked.key, np.concatenate([asked.key[blind], strange]))
-    nameless = left_out[NO_KEY]
+    nameless = left_out[_NO_KEY]
     if (strange.size and (mapping.strict == "all" or strange[0] < 0)) or (
         mapping.strict and not observes[found.f[nameless]].all()
     ):  # it may have been any of them
         unknown[:] = True
-    left_out[UNKNOWN_CHANGE] = asked.row[unknown & ~mute]
+    left_out["on objects that were changed in an unknown way"] = asked.row[unknown & ~mute]
     kept = np.flatnonzero(~mute & ~unknown)
     answers = np.array([returns(mapping.object, name) != "" for name in functions], np.bool_)
     unsaid = answers[asked.f] & (asked.outcome == Outcome.OK) & ~asked.values.ret.there
@@ -104,7 +104,7 @@ def gathered(places: Places, mapping: Mapping) -> Gathered:
         pool,
         left(left_out),
         found.notes | done.unlisted,
-        _lacking(int(blind.sum() + found.strange.sum()), left_out[NO_KEY].size)
+        _lacking(int(blind.sum() + found.strange.sum()), left_out[_NO_KEY].size)
         + (NO_ANSWERS,) * bool(silent),
     )
 

@@ -12,7 +12,6 @@ from spanproof.arrays import Int64, Integers, Mask
 from spanproof.history.recorded.cells import Pool
 from spanproof.history.recorded.mapping import FIELD, Mapping
 from spanproof.history.recorded.places import Places
-from spanproof.history.recorded.reasons import NO_FUNCTION
 from spanproof.vocabulary.consistency import OBJECTS
 from spanproof.vocabulary.otlp import SpanKind
 
@@ -98,7 +97,7 @@ def selected(places: Places, mapping: Mapping) -> Selected:
     number |= {other: number[name] for other, name in _ALSO.items() if name in functions}
     f = np.array([number.get(name, -1) for name in named] + [-1], np.int16)[codes]
     strange = rows & (f < 0) & ~_bounds(places, mapping)
-    left_out[NO_FUNCTION] = np.flatnonzero(strange)
+    left_out["not mapped to a function of the object"] = np.flatnonzero(strange)
     harmless = np.array([name == "" for name in named] + [not mapping.strict], np.bool_)[codes]
     strange &= ~harmless
     told = Counter(codes[strange].tolist())

@@ -14,7 +14,6 @@ from spanproof.history.recorded.cells import Pool
 from spanproof.history.recorded.mapping import Mapping, source
 from spanproof.history.recorded.outcomes import ends
 from spanproof.history.recorded.places import Places
-from spanproof.history.recorded.reasons import NO_TRANSACTION
 from spanproof.history.recorded.selection import NOT_SELECTED
 from spanproof.history.recorded.sessions import left_alone, sessions
 from spanproof.history.transaction_building import ACCESS, Transaction, transactions_of
@@ -71,7 +70,7 @@ def whole(places: Places, mapping: Mapping, chosen: Mask, told: OperationLists) 
         left_out=left(
             {
                 NOT_SELECTED: np.flatnonzero(~chosen),
-                NO_TRANSACTION: np.flatnonzero(chosen & ~read),
+                "without readable operations": np.flatnonzero(chosen & ~read),
             }
         ),
         overlaps=place[asked.overlaps],

@@ -25,7 +25,6 @@ from spanproof.formats.source import pipes_kept
 from spanproof.history import NEVER, History, Transactions
 from spanproof.history.operations import Assumed
 from spanproof.history.recorded import Mapping, Recorded, histories
-from spanproof.history.recorded.reasons import describe_left_out
 from spanproof.history.recorded.sessions import overlaps
 from spanproof.history.windows import mark_as_window
 from spanproof.order.names import Names
@@ -314,7 +313,7 @@ def told(recorded: Recorded) -> Iterator[str]:
     of = "transaction" if isinstance(recorded.history, Transactions) else "operation"
     yield f"{plural(recorded.spans, 'span')} became {plural(len(recorded.history), of)}"
     for rule, of_rule in recorded.left_out.items():
-        yield describe_left_out(rule, of_rule.n)
+        yield of_rule.describe(rule)
     for note, n in recorded.notes.items():
         yield f"{note} ({n:,})"
     yield from recorded.lacking

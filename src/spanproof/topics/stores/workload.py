@@ -6,17 +6,19 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from shutil import copyfileobj
 from tempfile import TemporaryDirectory
 
 from opentelemetry.trace import Tracer
 
 from spanproof.errors import UsageError
+from spanproof.formats.writers import by_ending, write
 from spanproof.recording import Recording
+from spanproof.recording.output import written
 from spanproof.runtime.recorder import Recorder
 from spanproof.runtime.stores import STORES, store_of
 from spanproof.runtime.stores.interleavings import interleave
 from spanproof.runtime.stores.workload import Workload, checked
+from spanproof.table.mixed import Mixed
 from spanproof.topics.stores.answer import consistency
 from spanproof.topics.stores.report.model import Judged
 
@@ -42,8 +44,8 @@ def workload(
 
     `level`: what it should keep, if not what its documentation promises. `interleaved`: the
     anomalies of isolation one by one, instead of random operations. `output`: where the traces
-    are appended (OTLP, by the ending), if they are to be kept; only this run is judged. Raises
-    UsageError for what the store does not have, or if it cannot be reached.
+    are written (in the format of its ending), if they are to be kept. Raises UsageError for
+    what the store does not have, or if it cannot be reached.
     """
     offer = STORES[name]
     kind, isolation = kind or offer.objects[0], isolation or next(iter(offer.isolation))
@@ -71,27 +73,24 @@ def workload(
             progress=progress,
         ).run
     with TemporaryDirectory(prefix="spanproof-") as folder:
-        path = output or str(Path(folder) / "workload.otlp")
-        recorder = Recorder({"service.name": f"{name} workload"}, path=path)
-        earlier = Path(path).stat().st_size
-        try:
-            work(recorder.get_tracer("spanproof.workload"))
-        finally:
-            recorder.shutdown()
-        if earlier:  # other runs, whose store this one did not continue
-            path = _copy_from(Path(path), earlier, Path(folder))
+        path = output or str(Path(folder, "workload.otlp"))
+        _record(name, work, path, str(Path(folder, "recording.otlp")))
         return tuple(
             replace(judged, asked=(promised,)) if promised in judged.answers else judged
             for judged in consistency(Recording(path, names=False, told=progress))
         )
 
 
-def _copy_from(path: Path, offset: int, folder: Path) -> str:
-    """Copy the end of a file into a folder, under the same name."""
-    with path.open("rb") as whole, (folder / path.name).open("wb") as end:
-        whole.seek(offset)
-        copyfileobj(whole, end)
-    return end.name
+def _record(store: str, work: Callable[[Tracer], None], path: str, scratch: str) -> None:
+    """Write the traces of the work. An earlier file stays unless the work comes to its end."""
+    form = by_ending(path)
+    with written(path) as file:
+        recorder = Recorder({"service.name": f"{store} workload"}, path=scratch)
+        try:
+            work(recorder.get_tracer("spanproof.workload"))
+        finally:
+            recorder.shutdown()
+        write(Mixed(traces=Recording(scratch, names=False).spans), form, file)
 
 
 def _promised(kind: str, isolation: str) -> str:

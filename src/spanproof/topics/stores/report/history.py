@@ -12,7 +12,6 @@ import numpy as np
 from spanproof.findings.printable import printable
 from spanproof.history import NEVER, History, Transactions
 from spanproof.history.recorded import Recorded
-from spanproof.history.recorded.reasons import describe_left_out
 from spanproof.topics.stores.report.wording import call, extent, when, who
 
 Name = Callable[[int], str]
@@ -30,7 +29,7 @@ def render(
     many spans of each rule that left any out. `name` says what a span row is called."""
     lines = [f"{printable(title)}: {extent(history)}"]
     by_key = recorded.left_out if recorded is not None and explain else {}
-    left_out = {describe_left_out(key, spans.n): spans for key, spans in by_key.items()}
+    left_out = {spans.describe(key): spans for key, spans in by_key.items()}
     for note in notes:
         lines.append(f"  {printable(note)}")
         of_rule = left_out.get(note)
