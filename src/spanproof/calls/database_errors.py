@@ -63,7 +63,7 @@ _FULL_DATABASE: Final = (
     b"too many connections",  # MySQL; PostgreSQL, for one role or database
 )
 _NO_CONNECTION: Final = (*_EMPTY_POOL, *_FULL_DATABASE)
-# Older baselines do not know it. sqlx-core/src/error.rs: `PoolTimedOut`, as text and as a name.
+# sqlx-core/src/error.rs: `PoolTimedOut`, as text and as a name.
 _OF_SQLX: Final = (b"pool timed out while waiting for an open connection", b"pooltimedout")
 _OF_EXCEPTIONS: Final = (ERROR_TEXT, (ERROR_STACK,))
 _CAUSE: Final = re.compile(r"(?m)^Caused by: .*")

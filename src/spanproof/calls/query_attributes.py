@@ -41,7 +41,7 @@ class QueryAttributes(AttributeColumns):
 
     @property
     def is_of_brave(self) -> Mask:
-        """The queries whose statement 7cdb52b9 did not read."""
+        """The queries whose statement has a key of Brave, which the last release did not read."""
         return self.has(names.STATEMENT_OF_BRAVE)
 
     def hash_query_values(self, rows: Integers) -> Int64:

@@ -57,7 +57,6 @@ CODE_OF: Final = {
 `invariant`."""
 INVARIANTS: Final = {"bank": ("total-constant",)}
 """What an object is by definition, so that nobody has to promise it."""
-_RYW: Final = "read-your-writes"
 _WEAK_RYW: Final = "weak-read-your-writes"
 _SHOWN: Final = 20
 _NOUN: Final = {History: "operation", Transactions: "transaction"}
