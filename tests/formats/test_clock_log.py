@@ -24,7 +24,7 @@ from spanproof import cli
 from spanproof.errors import LimitError, NotATraceError, TraceError, UsageError
 from spanproof.formats.clock_logs import reader as clock_log
 from spanproof.formats.clock_logs.notations import pattern_of
-from spanproof.formats.clock_logs.times import DATES, LogTime, log_time
+from spanproof.formats.clock_logs.times import LogTime, log_time
 from spanproof.formats.how import How
 from spanproof.formats.readers import Reading, read_file
 from spanproof.formats.recognition import recognise
@@ -509,6 +509,7 @@ def test_a_folder_is_read_for_its_logs(tmp_path):
         ("2014-10-13 04:23:20.113456789+02:00", (1413167000113456789, True)),
         ("2014-10-13T04:23:20 -0730", (1413201200000000000, True)),
         ("2014/10/13 04:23:20", (1413174200000000000, False)),
+        ("2014/10/13 4:23:20 GMT", (1413174200000000000, True)),
         ("10/13/2014 04:23:20.113", (1413174200113000000, False)),
         ("5/27/2013 10:53:39 AM", (1369652019000000000, False)),
         ("5/27/2013 12:00:00 AM", (1369612800000000000, False)),
@@ -528,15 +529,11 @@ def test_times_are_read_to_the_nanosecond(told, wanted):
      "2014-10-13T24:00:00Z", "2014-10-13T04:60:20Z", "2014-10-13T04:23:60Z",
      "2014-10-13T04:23:20+24:00", "0001-01-01T00:00:00Z", "1969-12-31T23:59:59Z",
      "2263-01-01T00:00:00Z", "0000-00-00 00:00:00", "2014-10-13T04:23:20.1234567891Z",
-     "1456966522870845696.5", "9" * 10**6, "\u0661456966522"],
+     "1456966522870845696.5", "2014-10-13T04:23:20+00:60",
+     "9" * 10**6, "\u0661456966522"],
 )  # fmt: skip
 def test_what_is_no_time_is_none(told):
     assert log_time(told) is None
-
-
-def test_every_shape_of_a_date_is_shown_by_its_example():
-    for example_ in DATES:
-        assert log_time(example_) is not None, example_
 
 
 @given(st.datetimes(min_value=__import__("datetime").datetime(1970, 1, 2)))

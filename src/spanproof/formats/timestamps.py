@@ -7,8 +7,7 @@ round: what is finer than a nanosecond is an error, not a nearby number.
 from __future__ import annotations
 
 import re
-from contextlib import suppress
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from fractions import Fraction
 from typing import Final
@@ -16,12 +15,15 @@ from typing import Final
 from spanproof.errors import TraceError
 from spanproof.formats.json_values import whole, wrong
 
-_EPOCH_DAY: Final = datetime(1970, 1, 1, tzinfo=UTC).toordinal()
-_RFC_3339: Final = re.compile(
-    r"(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:\.(\d{1,30}))?(?:([Zz])|([+-])(\d\d):(\d\d))",
+ZONE: Final = r"[+-]\d\d:?[0-5]\d"  # `fromisoformat` would take 99 minutes
+_EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
+_SECOND: Final = timedelta(seconds=1)
+_DATED: Final = re.compile(
+    r"(?P<time>\d{4}-\d\d-\d\d[Tt ]\d\d:\d\d:\d\d)(?:\.(?P<fraction>\d{1,9})0{0,21})?"
+    rf" ?(?:[Zz]|UTC|(?P<zone>{ZONE}|[+-]\d\d))?",
     re.ASCII,
 )
-_DATED: Final = re.compile(r"(\d{4}-\d\d-\d\d)[ T]([\d:.]++) ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?")
+_RFC_3339: Final = re.compile(r"\S+(?:[Zz]|[+-]\d\d:\d\d)")  # of those: no space, and a whole zone
 _GO_STEP: Final = re.compile(r"(\d+\.?\d*|\.\d+)(ns|us|\u00b5s|\u03bcs|ms|s|m|h)", re.ASCII)
 _UNITS_NS: Final = {
     "ns": 1,
@@ -64,35 +66,36 @@ def _fraction(value: Decimal) -> Fraction | None:
     return Fraction(value)
 
 
-def rfc3339_ns(value: object, place: str) -> int:
-    """Nanoseconds since 1970 of a date and time with offset; Go's zero time is 0."""
-    if type(value) is str and len(value) <= _TEXT_MAX and (m := _RFC_3339.fullmatch(value)):
-        year, month, day, hour, minute, second = map(int, m.groups()[:6])
-        fraction = (m[7] or "").rstrip("0")
-        offset_s = 0 if m[8] else int(m[9] + "1") * (int(m[10]) * 3600 + int(m[11]) * 60)
-        if hour < 24 and minute < 60 and second < 60 and len(fraction) <= 9 and _sane(m):
-            try:
-                day_s = (datetime(year, month, day, tzinfo=UTC).toordinal() - _EPOCH_DAY) * 86400
-            except ValueError:  # no such day
-                raise wrong(value, "a date and time (RFC 3339)", place) from None
-            clock_s = hour * 3600 + minute * 60 + second - offset_s
-            ns = (day_s + clock_s) * 10**9 + int(fraction.ljust(9, "0"))
-            return 0 if ns == _ZERO_IN_GO else ns
-    raise wrong(value, "a date and time (RFC 3339)", place)
+def iso_ns(time: str, fraction: str | None, zone: str | None) -> int | None:
+    """Nanoseconds since 1970 of "2026-01-31T09:30:00", or None if there is no such time.
+
+    `fraction` has up to nine digits, of which `datetime` would keep six. No zone is UTC.
+    """
+    if time[11:13] == "24":  # the next midnight, but only since Python 3.14
+        return None
+    try:
+        moment = datetime.fromisoformat(time + (zone or "Z"))
+    except ValueError:
+        return None
+    return (moment - _EPOCH) // _SECOND * 10**9 + int((fraction or "").ljust(9, "0"))
 
 
 def dated_ns(text: str, place: str) -> int:
-    """The same of a time as databases write it: a space may stand for the T, and no zone is UTC."""
-    if dated := _DATED.fullmatch(text):
-        day, time, zone = dated.groups("Z")
-        zone = f"{zone[:3]}:{zone[3:].lstrip(':') or '00'}" if zone[0] in "+-" else "Z"
-        with suppress(TraceError):
-            return rfc3339_ns(f"{day}T{time}{zone}", place)
-    raise wrong(text, "a date and time (RFC 3339)", place)
+    """Nanoseconds since 1970 of a time as databases write it; Go's zero time is 0.
+
+    That is RFC 3339, but a space may stand for the T, and no zone is UTC.
+    """
+    found = _DATED.fullmatch(text)
+    if not found or (ns := iso_ns(*found.groups())) is None:
+        raise wrong(text, "a date and time (RFC 3339)", place)
+    return 0 if ns == _ZERO_IN_GO else ns
 
 
-def _sane(m: re.Match[str]) -> bool:
-    return m[8] is not None or (int(m[10]) < 24 and int(m[11]) < 60)
+def rfc3339_ns(value: object, place: str) -> int:
+    """The same of RFC 3339 alone."""
+    if type(value) is str and _RFC_3339.fullmatch(value):
+        return dated_ns(value, place)
+    raise wrong(value, "a date and time (RFC 3339)", place)
 
 
 def go_duration_ns(value: object, place: str) -> int:

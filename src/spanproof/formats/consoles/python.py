@@ -20,7 +20,7 @@ from spanproof.errors import TraceError
 from spanproof.formats.foreign import SPAN_ID_BYTES, TRACE_ID_BYTES, Span, kind_of, status_of
 from spanproof.formats.json_values import Fields, each, object_of, text_of, whole, within, wrong
 from spanproof.formats.otlp.wire import attributes
-from spanproof.formats.timestamps import dated_ns, rfc3339_ns, unix_ns
+from spanproof.formats.timestamps import dated_ns, unix_ns
 from spanproof.vocabulary.attributes import SERVICE_NAME
 from spanproof.vocabulary.dialects import Dialect
 from spanproof.vocabulary.otlp import SpanKind
@@ -183,11 +183,8 @@ class _Clock:
 
     def _read_text(self, text: str, place: str) -> int:
         self.is_coarse |= not _NANOSECONDS.search(text)
-        try:
-            return rfc3339_ns(text, place)
-        except TraceError:
-            self.lacks_zone |= bool(_WITHOUT_ZONE.fullmatch(text))
-            return dated_ns(text, place)
+        self.lacks_zone |= bool(_WITHOUT_ZONE.fullmatch(text))
+        return dated_ns(text, place)
 
     def _read_fraction(self, number: Decimal, place: str) -> int:
         for unit_ns in (1, 10**3, 10**6, 10**9) if number.adjusted() < 20 else ():
