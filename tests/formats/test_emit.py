@@ -23,8 +23,7 @@ from tests.support.shared import shared
 from tests.support.strategies import UNKNOWN, parts, traces_data
 
 from spanproof.errors import LimitError, TraceError
-from spanproof.formats.otlp import json_writer as otlp_json
-from spanproof.formats.otlp import wire
+from spanproof.formats.otlp import json_texts, wire
 from spanproof.formats.otlp.json_writer import write_json, write_json_lines
 from spanproof.formats.otlp.protobuf_reader import decode
 from spanproof.formats.otlp.protobuf_writer import encode, encode_requests
@@ -446,12 +445,12 @@ def test_an_empty_table_is_a_document_that_says_what_it_is():
 
 
 @pytest.mark.integration
-def test_chunks_of_one_row_write_the_same(monkeypatch):
-    """How many rows are spelt at once shows nowhere."""
+def test_the_smallest_chunks_write_the_same(monkeypatch):
+    """How much is spelt at once shows nowhere."""
     table = read(coverage("traces.pb"), b"", coverage("field-order-and-merge.pb"))
     whole, lines = json_of(table), io.BytesIO()
     write_json_lines(table, lines)
-    monkeypatch.setattr(otlp_json, "CHUNK", 1)
+    monkeypatch.setattr(json_texts, "_CHUNK_BYTES", 1)
     assert json_of(table) == whole
     again = io.BytesIO()
     write_json_lines(table, again)

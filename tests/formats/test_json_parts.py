@@ -1,15 +1,17 @@
-"""The kernel that writes OTLP/JSON from protobuf, beside the writer of objects."""
+"""The kernel that writes OTLP/JSON from protobuf, beside the oracle."""
 
 import json
+import math
 import random
+import re
 
 import numpy as np
 import pytest
+from tests.oracles.otlp_json import read_objects
 from tests.support import fuzz_otlp_protobuf as fuzz
 
 from spanproof.errors import TraceError
-from spanproof.formats.otlp import json_parts
-from spanproof.formats.otlp.json_objects import read_objects
+from spanproof.formats.otlp import json_texts
 from spanproof.formats.otlp.json_parts import SpanTexts, join_documents
 from spanproof.formats.otlp.outline import read_outline, select_items
 from spanproof.formats.otlp.wire import block, fixed32, fixed64, key_value, number, text
@@ -53,7 +55,7 @@ def compare_mutated(seed, n_cases):
 
 @pytest.mark.parametrize("chunk_bytes", [1, 2**18])
 def test_mutated_messages(monkeypatch, chunk_bytes):
-    monkeypatch.setattr(json_parts, "_CHUNK_BYTES", chunk_bytes)
+    monkeypatch.setattr(json_texts, "_CHUNK_BYTES", chunk_bytes)
     compare_mutated(chunk_bytes, 100)
 
 
@@ -67,6 +69,14 @@ def test_numbers_at_their_limits():
         values = (block(9, block(2, number(member, n))) for member in (2, 3))
         span = number(6, n) + fixed64(7, n) + b"".join(values) + number(10, n) + fixed32(16, n)
         compare(wrap(span))
+
+
+def test_a_double_is_its_shortest_digits():
+    numbers = (1.0, -0.0, 5e-324, math.inf, -math.inf, math.nan)
+    request = wrap(b"".join(key_value(9, "x", x) for x in numbers))
+    (document,) = SpanTexts(request).write_documents(np.zeros(1, int), np.zeros(1, int))
+    spelt = re.findall(rb'"doubleValue":(.*?)}', document)
+    assert spelt == [b"1.0", b"-0.0", b"5e-324", b'"Infinity"', b'"-Infinity"', b'"NaN"']
 
 
 def test_texts_that_grow_when_they_are_escaped():

@@ -7,6 +7,7 @@ from base64 import b64encode, urlsafe_b64encode
 
 import pytest
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest
+from tests.oracles.otlp_json import read_objects
 from tests.support import fuzz_otlp_protobuf as fuzz
 from tests.support.queries import (
     NOW,
@@ -22,7 +23,6 @@ from tests.support.queries import (
 import spanproof
 from spanproof.errors import TraceError
 from spanproof.formats.jaeger.writer import write_jaeger
-from spanproof.formats.otlp.json_objects import read_objects
 from spanproof.formats.otlp.json_writer import write_json
 from spanproof.formats.otlp.outline import read_outline
 from spanproof.formats.otlp.wire import block
@@ -62,17 +62,17 @@ def compare_writers(seed, n_cases):
 
 
 @pytest.mark.integration
-def test_both_writers_agree_on_mutated_messages():
+def test_the_writer_agrees_with_the_oracle_on_mutated_messages():
     compare_writers(1, 15)
 
 
 @pytest.mark.extended
-def test_both_writers_agree_on_many_mutated_messages():
+def test_the_writer_agrees_with_the_oracle_on_many_mutated_messages():
     compare_writers(2, 3000)
 
 
 @pytest.mark.integration
-def test_both_writers_agree_on_the_shop():
+def test_the_writer_agrees_with_the_oracle_on_the_shop():
     data = join(*read_shop("crash")).SerializeToString()
     assert read_objects(data) == write_generally(data)
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from typing import Any
 
 import pytest
@@ -14,7 +13,6 @@ from tests.support.properties import examples
 from tests.support.strategies import UNKNOWN, any_values
 
 from spanproof.errors import TraceError
-from spanproof.formats.otlp import json_texts as json_values
 from spanproof.table.values import fields, parsed, python_value
 
 
@@ -88,11 +86,6 @@ def test_depth_is_bounded():
 
 def json_free_varint(number: int) -> bytes:
     return bytes([number]) if number < 128 else bytes([number & 127 | 128, number >> 7])
-
-
-def test_a_double_is_its_shortest_digits():
-    spelt = [json_values.double(x) for x in (1.0, -0.0, 5e-324, math.inf, -math.inf, math.nan)]
-    assert spelt == [b"1.0", b"-0.0", b"5e-324", b'"Infinity"', b'"-Infinity"', b'"NaN"']
 
 
 def test_whole_fields_come_with_their_contents():

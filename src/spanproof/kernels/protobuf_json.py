@@ -1,10 +1,9 @@
-"""Requests of spans as OTLP/JSON, straight from their protobuf and in any order of their parts.
+"""OTLP messages as JSON, straight from their protobuf, a buffer at a time.
 
-A part is a span, or a ResourceSpans or ScopeSpans without its list. What is rare is left to the
-caller, as a hole in the text: a message with a double or bytes, with a field that must replace or
-be merged with an earlier one, or with a list that other fields interrupt.
+What is rare is left to the caller, as a hole in the text: a double, bytes, and a message with a
+field that replaces or joins an earlier one, or with a list that other fields interrupt.
 
-Oracle: `formats.otlp.json_objects.read_objects`, which names the sources.
+Source: protobuf.dev, "Encoding". Oracle: `tests/oracles/otlp_json.py`.
 """
 
 from numpy import uint64
@@ -14,23 +13,25 @@ from spanproof.kernels._steps import byte
 
 # A row of parts: its level (0 to 2), where its content begins and ends, and a span's id.
 LEVEL, BEGIN, END, ID_HIGH, ID_LOW, PART_WIDTH = 0, 1, 2, 3, 4, 5
-# Instead of an id, the others have where the first unbroken stretch of their list begins and ends.
-_LIST_BEGIN, _LIST_END = ID_HIGH, ID_LOW
-# A row of holes: its kind of message, BEGIN, END, and its place in the text.
-KIND, PLACE, HOLE_WIDTH = 0, 3, 4
+# A row of holes: its kind of message or of value, BEGIN, END, and its place in the text.
+KIND, PLACE, HOLE_WIDTH, DOUBLE_HOLE, BYTES_HOLE = 0, 3, 4, -1, -2
 # A row of rules, for each kind of message and each tag below TAGS.
 TYPE, CHILD, FLAGS, NAME_AT, NAME_END, RULE_WIDTH, TAGS = 0, 1, 2, 3, 4, 5, 256
-UNKNOWN, MESSAGE, STRING, HEX, UINT32, ENUM, FIXED32, FIXED64, INT64, BOOL, OTHER = range(11)
-REPEATED, ONE_OF = 1, 2
-TAG_WITHIN = 0x12  # of the ScopeSpans in a ResourceSpans, and of the spans in those
-STACK = 7 * 128
+UNKNOWN, MESSAGE, STRING, HEX, BYTES, BOOL, UINT32, SINT32, ENUM, INT64, UINT64 = range(11)
+FIXED32, FIXED64, SFIXED64, DOUBLE = range(11, 15)
+REPEATED, ONE_OF, PACKED = 1, 2, 4
+# The stack begins with the state between two calls. A frame for each open message follows.
+ROW, _STATE_WIDTH, _FRAME_WIDTH = 0, 8, 3
+STACK = _STATE_WIDTH + 128 * _FRAME_WIDTH
 
 _RESOURCE_SPANS, _SPAN_ID, _WORD = 0x0A, 0x12, 0xFFFFFFFF
+_TAG_WITHIN = 0x12  # of the ScopeSpans in a ResourceSpans, and of the spans in those
 _FIELD_BYTES_MAX = 64  # of a field's text without its content, with the brackets before it
 _QUOTE, _COMMA, _BACKSLASH, _MINUS, _ZERO = b'",\\-0'
 _OPEN, _CLOSE, _CLOSE_LIST, _NEWLINE = b"{}]\n"
 _TRUE, _FALSE = (int.from_bytes(word, "little") for word in (b"true", b"false"))
 _ESCAPE = int.from_bytes(b"\\u00", "little")
+_LETTERS = int.from_bytes(b"btn fr", "little")  # of the escapes of the characters 8 to 13
 
 
 @inline
@@ -87,19 +88,19 @@ def list_parts(data, parts):
     parts  int64[n * PART_WIDTH]  written  the first n of them
     Returns how many there are. O(fields of the parts), no allocation.
     """
-    pos, n, resource_end, scope_end, resource, scope = 0, 0, 0, 0, 0, 0
+    pos, n, resource_end, scope_end = 0, 0, 0, 0
     while pos < data.size:
         level = 2 if pos < scope_end else 1 if pos < resource_end else 0
         end = scope_end if level == 2 else resource_end if level == 1 else data.size
         tag, content, after = next_field(data, pos, end)
-        before, pos = pos, after
-        if tag != (_RESOURCE_SPANS if level == 0 else TAG_WITHIN):
+        pos = after
+        if tag != (_RESOURCE_SPANS if level == 0 else _TAG_WITHIN):
             continue
         high, low, at, row = 0, 0, content, n * PART_WIDTH
         if level == 0:
-            pos, resource_end, resource = content, after, row
+            pos, resource_end = content, after
         elif level == 1:
-            pos, scope_end, scope = content, after, row
+            pos, scope_end = content, after
         while level == 2 and at < after:
             tag, begin, at = next_field(data, at, after)
             if tag == _SPAN_ID:
@@ -107,11 +108,6 @@ def list_parts(data, parts):
         if row + PART_WIDTH <= parts.size:
             parts[row + LEVEL], parts[row + BEGIN], parts[row + END] = level, content, after
             parts[row + ID_HIGH], parts[row + ID_LOW] = high, low
-            owner = scope if level == 2 else resource
-            if level > 0 and parts[owner + _LIST_END] == 0:
-                parts[owner + _LIST_BEGIN] = parts[owner + _LIST_END] = before
-            if level > 0 and parts[owner + _LIST_END] == before:
-                parts[owner + _LIST_END] = after
         n += 1
     return n
 
@@ -180,8 +176,10 @@ def put_string(text, at, data, pos, end):
         character = byte(data, k)
         if character >= 0x20 and character != _QUOTE and character != _BACKSLASH:
             at = put(text, at, character)
-        elif character >= 0x20 or character == _NEWLINE:
-            at = put(text, put(text, at, _BACKSLASH), character if character >= 0x20 else 0x6E)
+        elif character >= 0x20:
+            at = put(text, put(text, at, _BACKSLASH), character)
+        elif 8 <= character <= 13 and character != 11:
+            at = put(text, put(text, at, _BACKSLASH), _LETTERS >> 8 * (character - 8) & 0xFF)
         else:
             at = put_hex(text, put_word(text, at, _ESCAPE), character)
     return at
@@ -192,9 +190,9 @@ def put_scalar(text, at, kind, data, pos, end, high, low):
     """`high` and `low` are the halves of a number."""
     if kind == BOOL:
         return put_word(text, at, _TRUE if high | low else _FALSE)
-    if kind == ENUM and low >> 31:
+    if kind in (ENUM, SINT32) and low >> 31:
         return put_digits(text, put(text, at, _MINUS), 2**32 - low, 1)
-    if kind in (ENUM, UINT32, FIXED32):
+    if kind in (ENUM, SINT32, UINT32, FIXED32):
         return put_digits(text, at, low, 1)
     at = put(text, at, _QUOTE)
     if kind == STRING:
@@ -202,7 +200,7 @@ def put_scalar(text, at, kind, data, pos, end, high, low):
     elif kind == HEX:
         for k in range(pos, end):
             at = put_hex(text, at, byte(data, k))
-    elif kind == INT64 and high >> 31:
+    elif kind in (INT64, SFIXED64) and high >> 31:
         at = put_number(text, put(text, at, _MINUS), _WORD - high + (low == 0), -low & _WORD)
     else:
         at = put_number(text, at, high, low)
@@ -212,103 +210,115 @@ def put_scalar(text, at, kind, data, pos, end, high, low):
 @inline
 def read_scalar(data, pos, end, kind):
     """(the high half of a number, its low half, whether it is the default)."""
-    if kind in (MESSAGE, STRING, HEX):
+    if kind in (MESSAGE, STRING, HEX, BYTES):
         return 0, 0, kind != MESSAGE and pos == end
-    if kind in (FIXED32, FIXED64):
+    if kind >= FIXED32:
         high, low = read_word(data, pos + 4, end), read_word(data, pos, end)
     else:
         high, low, _after = read_varint(data, pos, end)
-    return high, low, low == 0 and (high == 0 or kind in (UINT32, ENUM))
+    if kind in (SFIXED64, DOUBLE):  # most of these are optional, so that 0 differs from none
+        return high, low, end - pos < 8
+    if kind == SINT32:
+        low = low >> 1 ^ -(low & 1) & _WORD
+    return high, low, low == 0 and (high == 0 or kind in (UINT32, SINT32, ENUM))
 
 
-@kernel(i8(ro(u1), ro(i8), ro(i4), ro(i4), ro(u1), out(u1), out(i8), out(i8), out(i8)))
-def write_parts(data, parts, kinds, rules, names, text, ends, holes, stack):
-    """Write the JSON of these parts behind each other, but for the last one.
+@inline
+def is_regular(data, pos, end, rules, kind):
+    """Whether each field of this message comes once, and each list in one stretch."""
+    seen, listing = 0, 0
+    while pos < end:
+        tag, _content, pos = next_field(data, pos, end)
+        rule = (kind * TAGS + tag) * RULE_WIDTH
+        if tag == listing or tag >= TAGS or rules[uint64(rule + TYPE)] == UNKNOWN:
+            continue
+        flags = int(rules[uint64(rule + FLAGS)])
+        bit = 1 if flags & ONE_OF else 1 << (tag >> 3)
+        if seen & bit:
+            return False
+        seen, listing = seen | bit, tag if flags & REPEATED else 0
+    return True
 
-    A ResourceSpans or ScopeSpans ends with its list open. A span closes the lists that the next
-    part is outside of, and ends with a comma. A hole is a whole message, or such an open one.
 
-    data    uint8[b]               read     a request that `outline` accepts
-    parts   int64[n * PART_WIDTH]  read     rows of `list_parts`
-    kinds   int32[3]               read     the kind of message at each level
+@inline
+def put_hole(holes, at, kind, begin, end, place):
+    holes[at + KIND], holes[at + BEGIN], holes[at + END] = kind, begin, end
+    holes[at + PLACE] = place
+    return at + HOLE_WIDTH
+
+
+@kernel(i8(ro(u1), ro(i8), ro(i8), i8, ro(i4), ro(u1), out(u1), out(i8), out(i8)))
+def write_messages(data, begins, ends, root, rules, names, text, holes, stack):
+    """Write the JSON of messages, each on a line, until `text` or `holes` is full.
+
+    data    uint8[b]               read     well-formed protobuf
+    begins  int64[n]               read     where the content of each message begins
+    ends    int64[n]               read     where it ends
+    root    int64                           their kind
     rules   int32[r]               read     RULE_WIDTH numbers for each kind of message and tag
     names   uint8[m]               read     `"name":` or `"name":[` of each field
     text    uint8[t]               written  the JSON
-    ends    int64[n - 1]           written  where the text of each part ends
-    holes   int64[h * HOLE_WIDTH]  written  in the order of the text
-    stack   int64[STACK]           written  scratch
-    Returns the number of holes, or −1 if `text` or `holes` is too short. O(bytes), no allocation.
+    holes   int64[h * HOLE_WIDTH]  written  in the order of the text; then a row with its end
+    stack   int64[STACK]           written  zeros at first; at ROW, how many lines are complete
+    Returns the number of holes. O(bytes), no allocation.
     """
-    at, n_holes = 0, 0
-    for part in range(min(ends.size, parts.size // PART_WIDTH - 1)):
-        row = part * PART_WIDTH
-        level, begin, end = int(parts[row + LEVEL]), int(parts[row + BEGIN]), int(parts[row + END])
-        kind, pos, top = int(kinds[level]), begin, 0
-        # Of the current message: the fields so far, the list that is open, what to rewind to.
-        seen, listing, opened, holes_before = 0, 0, at, n_holes
-        if at + _FIELD_BYTES_MAX > text.size:
-            return -1
-        at = put(text, at, _OPEN)
-        while True:
-            is_hole = False
-            if at + _FIELD_BYTES_MAX > text.size:
-                return -1
-            if top == 0 and level < 2 and pos == parts[row + _LIST_BEGIN]:
-                pos = int(parts[row + _LIST_END])
-            if pos < end:
-                tag, content, pos = next_field(data, pos, end)
-                if tag >= TAGS or (top == 0 and level < 2 and tag == TAG_WITHIN):
-                    continue
-                rule = (kind * TAGS + tag) * RULE_WIDTH
-                sort, flags = int(rules[rule + TYPE]), int(rules[rule + FLAGS])
-                if sort == UNKNOWN:
-                    continue
-                is_again = seen != 0 if flags & ONE_OF else (seen >> (tag >> 3)) & 1 != 0
-                is_hole = sort == OTHER or (is_again and tag != listing) or top + 7 > stack.size
-                if not is_hole:
-                    seen |= 1 << (tag >> 3)
-                    high, low, is_default = read_scalar(data, content, pos, sort)
-                    if is_default and flags == 0:
-                        continue
-                    if sort != MESSAGE and at + _FIELD_BYTES_MAX + 6 * (pos - content) > text.size:
-                        return -1
-                    if listing and tag != listing:
-                        at = put(text, at, _CLOSE_LIST)
-                    if at > opened + 1:
-                        at = put(text, at, _COMMA)
-                    if tag != listing:
-                        at = put_name(text, at, rules, rule, names)
-                        listing = tag if flags & REPEATED else 0
-                    if sort != MESSAGE:
-                        at = put_scalar(text, at, sort, data, content, pos, high, low)
-                        continue
-                    stack[top], stack[top + 1], stack[top + 2] = kind, begin, end
-                    stack[top + 3], stack[top + 4] = seen, listing
-                    stack[top + 5], stack[top + 6] = opened, holes_before
-                    kind, begin, end, top = int(rules[rule + CHILD]), content, pos, top + 7
-                    seen, listing, opened, holes_before, pos = 0, 0, at, n_holes, content
-                    at = put(text, at, _OPEN)
-                    continue
-            if is_hole:
-                hole, n_holes = holes_before * HOLE_WIDTH, holes_before + 1
-                if hole + HOLE_WIDTH > holes.size:
-                    return -1
-                holes[hole + KIND], holes[hole + BEGIN], holes[hole + END] = kind, begin, end
-                holes[hole + PLACE] = at = opened
-            elif top == 0 and level < 2:
-                at = put(text, at, _COMMA) if at > opened + 1 else at
-                at = put_name(text, at, rules, (kind * TAGS + TAG_WITHIN) * RULE_WIDTH, names)
-            else:
-                at = put(text, put(text, at, _CLOSE_LIST) if listing else at, _CLOSE)
+    row, pos, top, packed_end = int(stack[ROW]), int(stack[1]), int(stack[2]), int(stack[3])
+    # Of the innermost open message. `listing` is the tag of its list that is open.
+    kind, end, listing, has_fields = int(stack[4]), int(stack[5]), int(stack[6]), int(stack[7])
+    at, hole = 0, 0
+    while row < min(begins.size, ends.size):
+        if at + _FIELD_BYTES_MAX > text.size or hole + 2 * HOLE_WIDTH > holes.size:
+            break
+        if top == 0:
+            child, content, pos = root, int(begins[row]), min(int(ends[row]), data.size)
+        elif pos >= end:
+            at = put(text, put(text, at, _CLOSE_LIST) if listing else at, _CLOSE)
+            top, has_fields = top - _FRAME_WIDTH, 1
+            frame = _STATE_WIDTH + top
+            kind, end, listing = int(stack[frame]), int(stack[frame + 1]), int(stack[frame + 2])
             if top == 0:
+                at, row, packed_end = put(text, at, _NEWLINE), row + 1, 0
+            continue
+        else:
+            tag, content, after = listing, pos, packed_end
+            if pos >= packed_end:
+                tag, content, after = next_field(data, pos, end)
+            rule = (kind * TAGS + (tag if tag < TAGS else 0)) * RULE_WIDTH
+            sort, flags = int(rules[uint64(rule + TYPE)]), int(rules[uint64(rule + FLAGS)])
+            if flags & PACKED:  # one number at a time
+                packed_end = after
+                after = read_varint(data, content, after)[2] if sort == UINT64 else content + 8
+                after = min(after, packed_end)
+            high, low, is_default = read_scalar(data, content, after, sort)
+            if sort == UNKNOWN or (is_default and (flags == 0 or sort == DOUBLE)):
+                pos = after
+                continue
+            if sort in (STRING, HEX) and at + _FIELD_BYTES_MAX + 6 * (after - content) > text.size:
                 break
-            pos, top = end, top - 7
-            kind, begin, end = int(stack[top]), int(stack[top + 1]), int(stack[top + 2])
-            seen, listing = int(stack[top + 3]), int(stack[top + 4])
-            opened, holes_before = int(stack[top + 5]), int(stack[top + 6])
-        if level == 2:
-            for _list in range(min(2 - parts[row + PART_WIDTH + LEVEL], 2)):
-                at = put(text, put(text, at, _CLOSE_LIST), _CLOSE)
-            at = put(text, at, _COMMA)
-        ends[part] = at
-    return n_holes
+            if listing and tag != listing:
+                at = put(text, at, _CLOSE_LIST)
+            if has_fields:
+                at = put(text, at, _COMMA)
+            if tag != listing:
+                at = put_name(text, at, rules, rule, names)
+                listing = tag if flags & REPEATED else 0
+            child, pos, has_fields = int(rules[uint64(rule + CHILD)]), after, 1
+            if sort in (DOUBLE, BYTES):
+                child = DOUBLE_HOLE if sort == DOUBLE else BYTES_HOLE
+            elif sort != MESSAGE:
+                at = put_scalar(text, at, sort, data, content, pos, high, low)
+                continue
+        frame = _STATE_WIDTH + top
+        has_room = frame + _FRAME_WIDTH <= stack.size
+        if child >= 0 and has_room and is_regular(data, content, pos, rules, child):
+            stack[frame], stack[frame + 1], stack[frame + 2] = kind, end, listing
+            kind, end, listing, has_fields = child, pos, 0, 0
+            at, pos, top = put(text, at, _OPEN), content, top + _FRAME_WIDTH
+        else:
+            hole = put_hole(holes, hole, child, content, pos, at)
+            if top == 0:
+                at, row = put(text, at, _NEWLINE), row + 1
+    stack[ROW], stack[1], stack[2], stack[3] = row, pos, top, packed_end
+    stack[4], stack[5], stack[6], stack[7] = kind, end, listing, has_fields
+    put_hole(holes, hole, 0, 0, 0, at)
+    return hole // HOLE_WIDTH

@@ -140,7 +140,7 @@ class Messages:
         if field.message is not None and field.repeated:
             return self._within(self._of(field.message), self._signal.batch_of[field.message])
         if field.message is not None:
-            batch, column = self._signal.batch_of[kind], PRESENT_WITH[field.message]
+            batch, column = self._signal.batch_of[kind], _PRESENT_WITH[field.message]
             return Part(self._of(field.message), views.valid(getattr(self._table, batch)[column]))
         if (kind, field.name) in self._signal.numbers_of:
             return self._numbers(self._signal.numbers_of[kind, field.name], field.type)
@@ -235,7 +235,7 @@ class Messages:
         return Word(8 if WIRE_TYPE[field.type] == 1 else 4, values, present)
 
 
-PRESENT_WITH: Final = {  # a message within its parent's row: the column that is null without it
+_PRESENT_WITH: Final = {  # a message within its parent's row: the column that is null without it
     Kind.STATUS: "status_code",
     Kind.POSITIVE: "positive_offset",
     Kind.NEGATIVE: "negative_offset",

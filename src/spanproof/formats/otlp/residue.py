@@ -61,7 +61,7 @@ class Residue:
     """
 
     def __init__(self, table: Batches) -> None:
-        self._table, batch = table, table.residue
+        batch = table.residue
         if batch.num_rows:
             batch = batch.filter(pa.array(~_spoken_for(table, _wire_types(batch))))
             order = np.lexsort((batch["row"].to_numpy(), batch["owner"].to_numpy()))
@@ -69,10 +69,7 @@ class Residue:
                 batch = batch.take(pa.array(order))
         self._owners = batch["owner"].to_numpy()
         self._rows = batch["row"].to_numpy()
-        self._fields = batch["field"].to_numpy()
-        self._wire_types = _wire_types(batch)
-        self._wire = batch["wire"]
-        self._slices = slices(self._wire)
+        self._slices = slices(batch["wire"])
 
     def rows(self, owner: int) -> npt.NDArray[Any]:
         """The rows of one owner that have residue, ascending."""
@@ -92,13 +89,6 @@ class Residue:
             for side in ("left", "right")
         )
         return Slices(begin, np.where(end > begin, end - begin, -1), self._slices.data)
-
-    def values(self, owner: int, field: int) -> dict[int, bytes]:
-        """Row → the wire bytes, tag included, of a shared field; the last one wins."""
-        mask = (self._owners == owner) & (self._fields == field)
-        mask &= self._wire_types == _wire_type(self._table, owner, field)
-        found = np.flatnonzero(mask)
-        return {int(self._rows[i]): self._wire[int(i)].as_py() for i in found}
 
 
 def silent(table: Batches, owner: Message, field: int) -> Mask:

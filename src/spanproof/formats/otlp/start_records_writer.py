@@ -10,15 +10,13 @@ Source: OTLP 1.11, logs/v1/logs.proto; spanproof's names in `vocabulary.concurre
 
 from __future__ import annotations
 
-import json
-from io import BytesIO
-from typing import Any, Final
+from typing import Final
 
 import numpy as np
 import pyarrow as pa
 
 from spanproof.formats.otlp.fields import Message, Run, Word
-from spanproof.formats.otlp.json_writer import write_json
+from spanproof.formats.otlp.json_texts import Speller
 from spanproof.formats.otlp.protobuf_writer import Messages
 from spanproof.formats.otlp.residue import Slices
 from spanproof.table import Table
@@ -31,6 +29,7 @@ from spanproof.vocabulary.concurrency import (
     SPAN_START_PARENT,
     SPAN_START_REST,
 )
+from spanproof.vocabulary.logs import LOG_FIELDS
 from spanproof.vocabulary.otlp import FIELDS
 from spanproof.vocabulary.otlp import Message as Kind
 
@@ -45,26 +44,7 @@ def encode_starts(table: Table) -> bytes:
 
 def starts_as_json(table: Table) -> bytes:
     """The same in OTLP/JSON: one document on one line, without its end. O(rows + bytes)."""
-    text = BytesIO()
-    write_json(_told(table), text)
-    groups = json.loads(text.getvalue())["resourceSpans"]
-    for group in groups:
-        group["scopeLogs"] = group.pop("scopeSpans")
-        for scope in group["scopeLogs"]:
-            scope["logRecords"] = [_record(span) for span in scope.pop("spans")]
-    return json.dumps({"resourceLogs": groups}, ensure_ascii=False, separators=(",", ":")).encode()
-
-
-def _record(span: dict[str, Any]) -> dict[str, Any]:
-    at = span["startTimeUnixNano"]
-    return {
-        "timeUnixNano": at,
-        "attributes": span["attributes"],
-        "traceId": span["traceId"],
-        "spanId": span["spanId"],
-        "observedTimeUnixNano": at,
-        "eventName": SPAN_START,
-    }
+    return Speller(LOG_FIELDS).write(encode_starts(table))
 
 
 class _Records(Messages):

@@ -5,13 +5,14 @@ from __future__ import annotations
 import gzip
 import io
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from typing import Final
 
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers
 from spanproof.findings.printable import printable
 from spanproof.formats.otlp.json_writer import write_json
+from spanproof.formats.otlp.protobuf_writer import Messages
 from spanproof.order import build
 from spanproof.order.names import Names
 from spanproof.order.tree import reading_order
@@ -99,24 +100,17 @@ def _cut_trace(trace: Recording, marks: list[Mark], weight: Int64, room: float) 
     return ranked[: max(int((np.cumsum(weight[ranked]) <= room).sum()), 1)]
 
 
-class _BoundedBuffer(io.BytesIO):
-    """A table holds a repeated text once, so its JSON can be far larger than it is."""
-
-    def write(self, data: Any, /) -> int:
-        if self.tell() > _OTLP_BYTES_MAX:
-            raise OverflowError
-        return super().write(data)
-
-
 def _pack(spans: Table, logs: Logs) -> bytes:
     if len(logs) > LOGS_MAX:
         return b""
-    lines = _BoundedBuffer()
-    try:
-        for table in filter(len, (spans, logs)):
-            write_json(hide_in_table(table), lines)
-            lines.write(b"\n")
-    except OverflowError:
+    lines = io.BytesIO()
+    for table in map(hide_in_table, filter(len, (spans, logs))):
+        # A table holds a repeated text once, so its encoding can be far larger than it is.
+        if Messages(table).requests.sizes.sum() > _OTLP_BYTES_MAX:
+            return b""
+        write_json(table, lines)
+        lines.write(b"\n")
+    if lines.tell() > _OTLP_BYTES_MAX:
         return b""
     packed = gzip.compress(lines.getbuffer(), 5, mtime=0)
     return packed if len(packed) <= _PACKED_BYTES_MAX else b""

@@ -1,7 +1,4 @@
-"""A protobuf message of traces as the objects of its OTLP/JSON, without a table.
-
-It takes about 50 µs for a span, so `json_parts` uses it only for what its kernel leaves. The
-message must be well formed: `outline.read_outline` has accepted its request.
+"""A protobuf message of traces as the objects of its OTLP/JSON. It must be well formed.
 
 Source: protobuf.dev, "Encoding" (the last value wins, and messages merge); ProtoJSON.
 """
@@ -50,7 +47,6 @@ _BY_TAG: Final = {
     for kind, fields in FIELDS.items()
 }
 _FIXED_BYTES: Final[dict[int, int]] = {WireType.FIXED64: 8, WireType.FIXED32: 4}
-_LEN: Final = int(WireType.LEN)  # the loop below would spend a tenth of its time on enums
 _ONEOF: Final = Message.ANY_VALUE
 
 
@@ -63,7 +59,7 @@ def read_objects(data: bytes, kind: Message = Message.TRACES) -> Fields:
 def _merge(target: Fields, kind: Message, data: bytes, at: int, end: int) -> Fields:
     fields = _BY_TAG[kind]
     while at < end:
-        tag, at = (data[at], at + 1) if data[at] < 0x80 else varint_at(data, at, end)
+        tag, at = varint_at(data, at, end)
         if tag not in fields:
             at = skip_field(data, at, end, tag)
             continue
@@ -71,9 +67,9 @@ def _merge(target: Fields, kind: Message, data: bytes, at: int, end: int) -> Fie
         if kind is _ONEOF and name not in target:
             target.clear()
         size = _FIXED_BYTES.get(tag & 7)
-        is_varint = size is None and tag & 7 != _LEN
+        is_varint = size is None and tag & 7 != WireType.LEN
         if size is None:
-            size, at = (data[at], at + 1) if data[at] < 0x80 else varint_at(data, at, end)
+            size, at = varint_at(data, at, end)
         begin, at = at, at if is_varint else at + size
         if convert:
             value = convert(size if is_varint else data[begin:at])
