@@ -1,7 +1,7 @@
-"""Programs run under today's `dev`, with the baselines that releases wrote for them.
+"""Programs run under today's `dev`, with the baselines that the release wrote for them.
 
-If an unchanged program fails here, the probe has renamed something or sees more. Note the former
-name on its span (src/spanproof/probe/former.py); never write a baseline of a release again.
+If an unchanged program fails here, the probe has renamed something or sees more, and users' builds
+would fail too. Never write these baselines with a later commit.
 """
 
 import json
@@ -17,13 +17,12 @@ from tests.support.server import PATIENCE_S, clean_environment
 pytestmark = pytest.mark.extended
 
 LIVE = ROOT / "tests/data/released/live"
-FIRST, SECOND = RELEASES = "ed165520", "34c29b81"
 CODES = "pattern.n_plus_one,pattern.duplicate_query,status.origin"  # they do not depend on time
 needs_node = pytest.mark.skipif(not shutil.which("node"), reason="needs Node")
 
 
 def run(folder, program, baseline, edits=(), **variables):
-    """The exit status, and the messages of the findings that count and of those that are spared."""
+    """The exit status, and the messages of the findings that the baseline lacks."""
     for file in (*LIVE.glob("*.py"), *LIVE.glob("*.cjs")):
         shutil.copy(file, folder)
     source = (folder / program).read_text()
@@ -32,7 +31,8 @@ def run(folder, program, baseline, edits=(), **variables):
         source = source.replace(old, new)
     (folder / program).write_text(source)
     words = ["-q", "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--only", CODES]
-    words += ["--baseline", LIVE / f"{baseline}.baseline", "--fail-on", "note", "--format", "json"]
+    words += ["--baseline", LIVE / f"{baseline}.7cdb52b9.baseline"]
+    words += ["--fail-on", "note", "--format", "json"]
     own = {"OTEL_SERVICE_NAME": "shop", "XDG_STATE_HOME": str(folder / "state"), **variables}
     done = subprocess.run(
         [*DEV, *words, "--", sys.executable if program.endswith(".py") else "node", program],
@@ -44,39 +44,26 @@ def run(folder, program, baseline, edits=(), **variables):
         timeout=PATIENCE_S,
     )
     assert done.stdout, done.stderr
-    report, counting, spared = json.loads(done.stdout), [], []
+    report = json.loads(done.stdout)
     assert sum(report["known"].values()), "the baseline matches nothing"
-    for finding in report["findings"]:
-        is_spared = "when the baseline was written" in str(finding.get("details"))
-        (spared if is_spared else counting).append(finding["message"])
-    return done.returncode, counting, spared
+    return done.returncode, [finding["message"] for finding in report["findings"]]
 
 
-def assert_are_about(messages, *parts):
-    assert len(messages) == len(parts), messages
-    assert all(any(part in message for message in messages) for part in parts), messages
+def assert_fails_for(result, edits):
+    status, messages = result
+    assert (status, len(messages)) == (1, len(edits)), messages
+    assert all(any(part in message for message in messages) for part in edits), messages
 
 
 @pytest.mark.parametrize(
-    ("program", "release", "unseen"),
-    [
-        ("routers.py", FIRST, ()),
-        pytest.param("plain.cjs", FIRST, ["/imports/"], marks=needs_node),
-        ("servers.py", FIRST, ["GET /broken", "/crash"]),
-        ("routers.py", SECOND, ()),
-        pytest.param("plain.cjs", SECOND, (), marks=needs_node),
-        ("servers.py", SECOND, ()),
-        ("endpoints.py", SECOND, ()),
-    ],
+    "program",
+    ["routers.py", "servers.py", "endpoints.py", pytest.param("plain.cjs", marks=needs_node)],
 )
-def test_an_unchanged_program_passes(tmp_path, program, release, unseen):
-    status, counting, spared = run(tmp_path, program, f"{program.partition('.')[0]}.{release}")
-    assert (status, counting) == (0, [])
-    assert_are_about(spared, *unseen)
+def test_an_unchanged_program_passes(tmp_path, program):
+    assert run(tmp_path, program, program.partition(".")[0]) == (0, [])
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_a_new_bug_in_a_router_fails(tmp_path, release):
+def test_a_new_bug_in_a_router_fails(tmp_path):
     edits = {
         "FROM nests": ('load("nested")', 'load("nests")'),
         "GET /order crashed": ('OutOfStockError("kettle")', 'RefusedError("kettle")'),
@@ -84,16 +71,13 @@ def test_a_new_bug_in_a_router_fails(tmp_path, release):
         "GET /v2/plain": ("/plain", "/v2/plain"),  # it only ends as the known route does
         "/racks/{shelf}": ("/shelves/", "/racks/"),
         "/wares": ("/stock", "/wares"),
+        "SilentError: unheard": ("unsaid", "unheard"),
+        "/v3/shop/refuse": ("/v1", "/v3"),
     }
-    # Only the second release tells these apart from what it knows.
-    exact = {"SilentError: unheard": ("unsaid", "unheard"), "/v3/shop/refuse": ("/v1", "/v3")}
-    changes = (edits | exact).values()
-    status, counting, spared = run(tmp_path, "routers.py", f"routers.{release}", changes)
-    assert (status, spared) == (1, [])
-    assert_are_about(counting, *edits, *(exact if release == SECOND else ()))
+    assert_fails_for(run(tmp_path, "routers.py", "routers", edits.values()), edits)
 
 
-def test_a_new_bug_fails_where_the_first_probe_had_a_job(tmp_path):
+def test_a_new_bug_in_a_stream_or_another_server_fails(tmp_path):
     edits = {
         "FROM novel": ('load("book")', 'load("novel")'),
         "GET /writers/": ("authors", "writers"),
@@ -101,18 +85,13 @@ def test_a_new_bug_fails_where_the_first_probe_had_a_job(tmp_path):
         "no such table: elsewhere": ("nowhere", "elsewhere"),
     }
     changes = [*edits.values(), ("downloaded", "exported")]
-    status, counting, _spared = run(tmp_path, "servers.py", f"servers.{FIRST}", changes)
-    assert status == 1
-    assert_are_about(counting, *edits)
+    assert_fails_for(run(tmp_path, "servers.py", "servers", changes), edits)
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_the_frameworks_of_node_pass_until_they_have_a_new_bug(node_probe, release):
-    baseline = f"frameworks-{'oldest' if node_probe.is_oldest else 'newest'}.{release}"
+def test_the_frameworks_of_node_pass_until_they_have_a_new_bug(node_probe):
+    baseline = f"frameworks-{'oldest' if node_probe.is_oldest else 'newest'}"
     arguments = node_probe.project, "frameworks.cjs", baseline
-    status, counting, spared = run(*arguments, **node_probe.variables)
-    assert (status, counting) == (0, [])
-    assert_are_about(spared, *(["GET /tagged"] if release == FIRST else []))
+    assert run(*arguments, **node_probe.variables) == (0, [])
 
     edits = {
         "SELECT cmin": ('load("amname")', 'load("cmin")'),
@@ -121,24 +100,18 @@ def test_the_frameworks_of_node_pass_until_they_have_a_new_bug(node_probe, relea
         "GET /stars/:book": ("/rate/", "/stars/"),
         '"elsewhere" does not exist': ("nowhere", "elsewhere"),
     }
-    status, counting, _spared = run(*arguments, edits.values(), **node_probe.variables)
-    assert status == 1
-    assert_are_about(counting, *edits)
+    assert_fails_for(run(*arguments, edits.values(), **node_probe.variables), edits)
 
 
 @pytest.mark.parametrize("node_probe", ["newest"], indirect=True)
-def test_renamed_endpoints_and_jobs_pass_until_they_have_a_new_bug(node_probe):
+def test_the_endpoints_and_jobs_of_node_pass_until_they_have_a_new_bug(node_probe):
     node_probe.require_node_22()
-    arguments = node_probe.project, "endpoints.cjs", f"endpoints-node.{SECOND}"
-    status, counting, spared = run(*arguments, **node_probe.variables)
-    assert (status, counting) == (0, [])
-    assert_are_about(spared, "no cup is left", "no stamp is left")
+    arguments = node_probe.project, "endpoints.cjs", "endpoints-node"
+    assert run(*arguments, **node_probe.variables) == (0, [])
 
     edits = {
         "/costs/": ("prices", "costs"),
         "/streets/": ("addresses", "streets"),
         "no fork is left": ("no spoon", "no fork"),
     }
-    status, counting, _spared = run(*arguments, edits.values(), **node_probe.variables)
-    assert status == 1
-    assert_are_about(counting, *edits)
+    assert_fails_for(run(*arguments, edits.values(), **node_probe.variables), edits)

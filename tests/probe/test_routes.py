@@ -122,10 +122,8 @@ def test_a_framework_of_python_has_the_names_below_its_catch_all(probe, framewor
     program = f"{APPLICATIONS[framework]}\nget('/shops/north/books/7'); get('/shops/north/help')"
     assert probe.run("-Wignore", "-c", program) == (0, "", "")
     route = f"GET /shops/{prefix}/{rest}"
-    assert [
-        (span["name"], span.get("spanproof.former.second.names"))
-        for span in probe.read_spans(SERVER)
-    ] == [(f"GET /shops/{prefix}/books/{{id}}", route), (route, None)]
+    names = [span["name"] for span in probe.read_spans(SERVER)]
+    assert names == [f"GET /shops/{prefix}/books/{{id}}", route]
 
 
 @pytest.mark.extended

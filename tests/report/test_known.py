@@ -8,8 +8,8 @@ import pytest
 from spanproof import Harm, Severity, UsageError
 from spanproof.findings.faults import NamedFinding, identify
 from spanproof.findings.harm import Impact
-from spanproof.findings.spans import FormerSpan, SecondSpan, SpanLine
-from spanproof.report.fingerprints import RELEASED_CODES, fingerprint
+from spanproof.findings.spans import SpanLine
+from spanproof.report.fingerprints import fingerprint
 from spanproof.report.known import (
     baseline_of,
     known,
@@ -55,8 +55,8 @@ CRASH = make_finding("shop GET /books HTTP 500", ORIGIN)
 # What the baselines of older releases lack, in the file and in each entry.
 LACKING = {
     "today": (),
-    "ed165520": ("revisions",),
-    "68f2152b": ("revisions", "codes", "identity", "names", "minor"),
+    "without revisions": ("revisions",),
+    "only fingerprints": ("revisions", "codes", "identity", "names", "minor"),
 }
 
 
@@ -108,7 +108,7 @@ def test_an_ignored_entry_needs_its_code_and_after_a_colon_its_service(entry):
         known([entry])
 
 
-@pytest.mark.parametrize("release", LACKING)
+@pytest.mark.parametrize("release", ["today", "without revisions"])
 @pytest.mark.parametrize(
     ("listed", "finding", "is_known"),
     [
@@ -130,20 +130,17 @@ def test_a_finding_is_new_if_the_baseline_lacks_any_of_its_series(
     assert known([], write(*listed, release=release)).knows(finding) is is_known
 
 
-@pytest.mark.parametrize(
-    ("release", "matched"),
-    [("today", "identity"), ("ed165520", "identity"), ("68f2152b", "fingerprint")],
-)
-def test_only_an_entry_without_an_identity_is_matched_by_its_fingerprint(write, release, matched):
-    sharing = {
-        "identity": replace(BOOKS, subject="other"),
-        "fingerprint": replace(BOOKS, key="other"),
-    }
-    baseline = known([], write(BOOKS, release=release))
-    assert [name for name, finding in sharing.items() if baseline.knows(finding)] == [matched]
+@pytest.mark.parametrize("has_identity", [True, False])
+def test_the_entry_of_a_race_hides_no_other_race(write, has_identity):
+    """Its fingerprint is its identity, and the other race has that fingerprint too."""
+    race = make_finding("card in spend", "replay.lasting_damage", subject="card in spend")
+    entry = {"code": race.code, "fingerprint": identify(race)}
+    baseline = known([], write(findings=[entry | {"identity": has_identity and identify(race)}]))
+    assert baseline.knows(race)
+    assert not baseline.knows(replace(race, key="card in refund"))
 
 
-@pytest.mark.parametrize("release", ["today", "ed165520"])
+@pytest.mark.parametrize("release", ["today", "without revisions"])
 @pytest.mark.parametrize(
     ("listed", "knows_serious"),
     [([BOOKS], True), ([make_minor(BOOKS)], False), ([make_minor(BOOKS), BOOKS], True)],
@@ -151,64 +148,6 @@ def test_only_an_entry_without_an_identity_is_matched_by_its_fingerprint(write, 
 def test_a_finding_that_was_minor_is_new_once_it_is_not(write, release, listed, knows_serious):
     baseline = known([], write(*listed, make_minor(TAGS), release=release))
     assert (baseline.knows(make_minor(BOOKS)), baseline.knows(BOOKS)) == (True, knows_serious)
-
-
-MOUNTED = FormerSpan(requests=(("GET /v1/books", "GET /books"),))
-RENAMED = make_finding("shop GET /v1/books", former=(MOUNTED,))
-IN_JOB = replace(RENAMED, former=(MOUNTED._replace(had_jobs=True),))
-
-
-@pytest.mark.parametrize(
-    ("release", "listed", "finding", "is_known"),
-    [
-        ("ed165520", BOOKS, RENAMED, True),
-        ("today", BOOKS, RENAMED, False),
-        ("68f2152b", BOOKS, RENAMED, False),
-        ("ed165520", TAGS, RENAMED, False),
-        ("ed165520", replace(BOOKS, code=GAP), RENAMED, False),
-        ("ed165520", BOOKS, make_minor(RENAMED), True),
-        ("ed165520", make_minor(BOOKS), make_minor(RENAMED), True),
-        ("ed165520", make_minor(BOOKS), RENAMED, False),
-        ("ed165520", make_minor(BOOKS), IN_JOB, True),  # that probe could not see the harm
-    ],
-)
-def test_only_a_baseline_of_the_first_probes_knows_a_finding_by_its_former_name(
-    write, release, listed, finding, is_known
-):
-    assert known([], write(listed, release=release)).knows(finding) is is_known
-
-
-BELOW_CATCH_ALL = make_finding(
-    "shop GET /all", former=(FormerSpan(second=SecondSpan((("GET /all", "GET /books"),))),)
-)
-
-
-@pytest.mark.parametrize(
-    ("revision", "listed", "finding", "is_known"),
-    [
-        (4, BOOKS, BELOW_CATCH_ALL, True),
-        (5, BOOKS, BELOW_CATCH_ALL, False),
-        (4, TAGS, make_minor(BELOW_CATCH_ALL), False),
-        (4, make_minor(BOOKS), make_minor(BELOW_CATCH_ALL), True),
-        (4, make_minor(BOOKS), BELOW_CATCH_ALL, False),
-    ],
-)
-def test_a_baseline_of_the_second_probes_knows_a_finding_by_their_name_for_it(
-    write, revision, listed, finding, is_known
-):
-    path = write(listed, revisions=REVISIONS | {LOOP: revision})
-    assert known([], path).knows(finding) is is_known
-
-
-@pytest.mark.parametrize(
-    ("code", "identity", "is_matched"),
-    [("replay.lost_update", "f", True), ("replay.lost_update", "i", False), (LOOP, "f", False)],
-)
-def test_a_race_whose_identity_is_its_fingerprint_is_matched_by_that(
-    write, code, identity, is_matched
-):
-    path = write(findings=[{"code": code, "fingerprint": "f", "identity": identity}])
-    assert known([], path).has("another", "f") is is_matched
 
 
 FIRST_REVISIONS = dict.fromkeys(REVISIONS, 1)
@@ -221,11 +160,11 @@ FIRST_REVISIONS = dict.fromkeys(REVISIONS, 1)
         ({"codes": sorted(ALL_CODES - {GAP})}, {GAP}, {}),
         ({"revisions": REVISIONS | {LOOP: 3}}, set(), {LOOP: 3}),
         ({"revisions": REVISIONS | {LOOP: 1}}, set(), {LOOP: 1}),
-        ({"release": "ed165520"}, set(), FIRST_REVISIONS | {LOOP: 2}),
-        ({"release": "68f2152b"}, ALL_CODES - RELEASED_CODES, FIRST_REVISIONS),
+        ({"release": "without revisions"}, set(), FIRST_REVISIONS),
+        ({"release": "only fingerprints"}, set(), FIRST_REVISIONS),
         # A later version wrote these.
         ({"revisions": REVISIONS | {LOOP: 99}}, set(), {}),
-        ({"codes": ["pattern.future"]}, ALL_CODES - RELEASED_CODES, {}),
+        ({"codes": ["pattern.future"]}, set(), {}),
     ],
 )
 def test_a_baseline_says_which_rules_are_newer_than_it(write, written, later_codes, outdated):
@@ -238,7 +177,6 @@ def test_findings_are_looked_at_one_by_one_only_if_some_of_their_code_may_be_spa
     assert known([], write(BOOKS, CRASH)).one_by_one == {LOOP, ORIGIN}
     assert known([LOOP], write(BOOKS, CRASH)).one_by_one == {ORIGIN}
     assert known([], write(revisions=REVISIONS | {LOOP: 3})).one_by_one == {LOOP}
-    assert GAP in known([], write(release="ed165520")).one_by_one  # the probe may not have seen it
 
 
 def test_the_file_lists_each_series_once_and_in_order():

@@ -15,21 +15,15 @@ import spanproof
 from spanproof import Harm, Severity, Verdict
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.harm import Impact
-from spanproof.findings.spans import FormerSpan, NamedSpan, SpanLine
 from spanproof.report import revisions
 from spanproof.report.gate import Gate
 from spanproof.report.known import baseline_of
 
 LOOP, GAP, SECRET = "pattern.n_plus_one", "pattern.gap", "convention.credentials"
-PLAIN, SEEN, UNSEEN = range(3)  # rows of spans; the last two say what the first probes made of them
-LINE = SpanLine(span_id="01", service="web", name="GET", kind="server", start_ns=0, duration_ns=1)
-SPANS = {
-    row: NamedSpan(LINE, "", "", (), former=former)
-    for row, former in enumerate([None, FormerSpan(), FormerSpan(is_unseen=True)])
-}
+SEEN, UNSEEN = range(2)  # rows of spans, by whether the baseline's probe recorded them
 
 
-def make_finding(code=LOOP, *, rows=(PLAIN,), series=(), **impact):
+def make_finding(code=LOOP, *, rows=(SEEN,), series=(), **impact):
     return Finding(
         code=code,
         severity=Severity.WARNING,
@@ -47,7 +41,8 @@ LATER = make_finding(is_later=True)
 
 def mark(*findings):
     """As under a baseline that has revision 2 of the rule for loops, and today's of the others."""
-    return revisions.mark_later(Judgement(findings=findings, spans=SPANS), {LOOP: 2}).findings
+    judgement = Judgement(findings=findings)
+    return revisions.mark_later(judgement, {LOOP: 2}, lambda one: UNSEEN in one.rows).findings
 
 
 def test_a_rule_is_outdated_if_the_baseline_has_an_earlier_revision():
@@ -67,8 +62,8 @@ def test_a_rule_is_outdated_if_the_baseline_has_an_earlier_revision():
         (make_finding(GAP, revision=3), False),
         (make_finding(series=(NEW, NEW)), True),
         (make_finding(series=(NEW, OLD), revision=3), False),
-        (make_finding(GAP, rows=(PLAIN, SEEN)), False),
-        (make_finding(GAP, rows=(SEEN, UNSEEN)), True),
+        (make_finding(GAP), False),
+        (make_finding(GAP, rows=(UNSEEN,)), True),
         (make_finding(series=(NEW, make_finding(rows=(UNSEEN,)))), True),
     ],
 )

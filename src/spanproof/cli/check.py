@@ -45,6 +45,7 @@ def parser() -> argparse.ArgumentParser:
         _EPILOG,
     )
     parser.set_defaults(losses=(), is_dev=False, is_cut_short=False, failure="", is_fixed=None)
+    parser.set_defaults(renewal="")
     options.add_paths(parser)
     options.add_trace(parser)
     parser.add_argument(
@@ -265,6 +266,7 @@ def _checked(args: argparse.Namespace, paths: list[str], *, is_page: bool = Fals
         plan = make_plan(args.config, **read_plan_options(args))
         plan = plan.adapt_to_development(Path.cwd()) if args.is_dev else plan
         plan = replace(plan, n_threads=min(count_cores(), _THREADS_MAX))
+        plan = replace(plan, renewal=args.renewal or plan.renewal)
         plan = replace(plan, losses=(*args.losses,), failure=args.failure, is_fixed=args.is_fixed)
         return open_and_follow(
             plan, paths, names=args.config, trace=args.trace, draw=is_page and "html", **chosen

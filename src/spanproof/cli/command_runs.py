@@ -55,6 +55,8 @@ def run_and_check(args: argparse.Namespace, receive: Receive) -> int:
         is_unfinished = ending.status and not args.failure and programs.is_suite(args.command)
         args.losses = ["the tests were stopped before their end"] if is_unfinished else []
         args.losses += list_kept_caches(args.command, Path.cwd())
+        name = "dev" if args.is_dev else "serve"
+        args.renewal = f"spanproof {name} --write-baseline FILE -- COMMAND"
         try:
             check_status = check()
         except SpanproofError as error:

@@ -13,7 +13,7 @@ from spanproof.findings.frames import CodeFrame, ShownFrame
 from spanproof.findings.harm import Harm, Impact, Severity
 from spanproof.findings.printable import label, printable
 from spanproof.findings.rates import Rate
-from spanproof.findings.spans import FormerSpan, SourceLine, SpanLine
+from spanproof.findings.spans import SourceLine, SpanLine
 from spanproof.findings.templates import Template
 from spanproof.findings.verdicts import UNLISTED, Code, find_harm
 
@@ -66,7 +66,6 @@ class NamedFinding:
     template: Template | None = field(default=None, compare=False, repr=False)
     brief: str = field(default="", compare=False, repr=False)
     tests: tuple[str, ...] = field(default=(), compare=False, repr=False)  # its example's first
-    former: tuple[FormerSpan, ...] = field(default=(), compare=False, repr=False)  # of its spans
 
     def __post_init__(self) -> None:
         if len(self.trace_ids) != len(self.spans):

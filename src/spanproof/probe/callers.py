@@ -38,15 +38,13 @@ def note_callers(attributes: dict[str, Any], place: Place, work: Work, sender: F
     text, digest, is_import, _codes = find_callers(place, sender)
     if is_import and (root := work.root) and root.kind == SERVER:
         attributes["spanproof.start_up"] = True
-    if text:
-        attributes["spanproof.code.callers_hash"] = digest
+    if not text:
+        return
+    attributes["spanproof.code.callers_hash"] = digest
     series = place, digest, attributes.get("db.query.text"), attributes.get(ORIGIN)
     if series not in work.traced:
         work.traced.add(series)
-        if text:
-            attributes["spanproof.code.callers"] = text
-        if not work.former.is_in_hook:
-            work.former.note_call(place, text, attributes)
+        attributes["spanproof.code.callers"] = text
 
 
 def find_callers(place: Place = NOWHERE, frame: FrameType | None = None) -> Callers:

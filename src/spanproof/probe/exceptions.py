@@ -62,11 +62,6 @@ def describe_error(error: BaseException) -> tuple[str, dict[str, Any]]:
     return ": ".join(filter(None, (get_class_name(kind), message))), event
 
 
-def is_reworded(error: BaseException, message: str) -> bool:
-    """Return whether its message from `describe_error` may differ from the start of its `str`."""
-    return len(message) >= _MESSAGE_MAX or not _has_plain_wording(error)
-
-
 def _write_message(error: BaseException) -> str:
     """A long one loses its middle, since its cause often comes last."""
     text = mask_message(_read_message(error, _DEPTH_MAX))

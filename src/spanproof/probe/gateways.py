@@ -39,11 +39,8 @@ class Layer(Enum):
     SERVER, TEST_CLIENT, FRAMEWORK = range(3)
 
 
-def serve_wsgi(call: Call, layer: Layer = Layer.FRAMEWORK, *, is_former: bool = False) -> Steps:
-    """The hook for a call of an application. A framework's method has `self` first.
-
-    `is_former` is that of `run_work`.
-    """
+def serve_wsgi(call: Call, layer: Layer = Layer.FRAMEWORK) -> Steps:
+    """The hook for a call of an application. A framework's method has `self` first."""
     first = int(layer is Layer.FRAMEWORK)
     environ = call.get(first, "environ")
     method, scheme, header, upgrade = (
@@ -56,7 +53,7 @@ def serve_wsgi(call: Call, layer: Layer = Layer.FRAMEWORK, *, is_former: bool = 
     head = Head(method, path, scheme or "http", header, read_wsgi_path(environ, "QUERY_STRING"))
     span, is_owner = open_request(head, is_framework=layer is Layer.FRAMEWORK)
     if not is_owner:
-        with run_work(call, span, is_former=is_former):
+        with run_work(call, span):
             yield
         return
     stream = Stream(span, is_served=layer is Layer.SERVER)
@@ -71,7 +68,7 @@ def serve_wsgi(call: Call, layer: Layer = Layer.FRAMEWORK, *, is_former: bool = 
     is_chunked = peek_item(environ, "HTTP_TRANSFER_ENCODING") is not None
     body = Body(span.attributes, peek_item(environ, "CONTENT_LENGTH"), is_chunked)
     following = body.follow_stream(peek_item(environ, "wsgi.input"))
-    with following, run_work(call, span, is_former=is_former):
+    with following, run_work(call, span):
         yield
     if _is_streamed(call.result, peek_item(environ, "wsgi.file_wrapper")):
         stream.pause()
@@ -95,9 +92,7 @@ def _is_streamed(body: object, file_wrapper: object) -> bool:
     return find_in_class(type(body), "__iter__") is not None
 
 
-def serve_asgi(
-    call: Call, layer: Layer = Layer.FRAMEWORK, *, has_routes: bool = False, is_former: bool = False
-) -> Steps:
+def serve_asgi(call: Call, layer: Layer = Layer.FRAMEWORK, *, has_routes: bool = False) -> Steps:
     """The same for ASGI. With `has_routes`, a request without one is not named by its path."""
     first = int(layer is Layer.FRAMEWORK)
     scope = call.get(first, "scope")
@@ -118,7 +113,7 @@ def serve_asgi(
         body = Body(span.attributes, _find_header(headers, "content-length"), is_chunked)
         if body.is_wanted and (body.is_expected or method != "GET"):  # HTTP/2 needs no length
             _hook_argument(call, first + 1, "receive", body.receive)
-    with run_work(call, span, is_former=is_former):
+    with run_work(call, span):
         yield
     if is_owner:
         _finish(span, call, layer)

@@ -17,7 +17,6 @@ from typing import Final
 
 from . import otlp, spool
 from .files import APPLICATION, DISPATCHER, LIBRARY, UNHOOKED_WORKERS, USER, find_installed
-from .former import NEW_JOB, SECOND_NAMES, name_function
 from .frame_notes import get_notes
 from .libraries import UNHOOKED_QUEUES
 from .objects import find_in_class
@@ -66,11 +65,10 @@ class Job(Work):
 def find_job(place: Place, *, is_lazy_load: bool = False) -> Span | None:
     """Return the root of the running job, which begins now if necessary."""
     stack, test = _list_callers()
-    frame = first = _choose_outermost(stack)
-    is_new = False
+    frame = _choose_outermost(stack)
     if frame and not test and is_test_code(frame.f_code.co_filename):
         if _works_for_test(frame):
-            stack, test, is_new = stack[: stack.index(frame)], frame, _are_tests_running()
+            stack, test = stack[: stack.index(frame)], frame
         elif _are_tests_running():
             return None  # an asynchronous fixture
     if test:
@@ -81,22 +79,10 @@ def find_job(place: Place, *, is_lazy_load: bool = False) -> Span | None:
     root: Span | None = notes.get(Job)
     if not (root and root.work) or root.work.is_over():
         root = notes[Job] = Span(_name_job(frame, place), INTERNAL, {})
-        if test:
-            is_new |= _is_template(frame) and not is_lazy_load
-            _note_former(root, _name_job(first or test, place), is_new=is_new)
         job = Job(root)
-        job.former.is_in_hook = True
         job.spare_ids = iter(())  # a job goes on in a fork, which would use the same ones
         root.begin()
     return root
-
-
-def _note_former(root: Span, name: str, *, is_new: bool) -> None:
-    """Older baselines know a job by what its test calls first, even if that is a helper."""
-    if name != root.name:
-        root.attributes[SECOND_NAMES] = name
-    if is_new:
-        root.attributes[NEW_JOB] = True
 
 
 def end_job() -> None:
@@ -204,10 +190,12 @@ def _report_worker(path: str) -> None:
         spool.notify("unseen", f"a worker of {name} runs, but its jobs are not traced")
 
 
-def _is_template(frame: FrameType) -> bool:
-    path = frame.f_code.co_filename
-    return rank_path(path) == LIBRARY and path not in _TYPED
-
-
 def _name_job(frame: FrameType, place: Place) -> str:
-    return os.path.basename(place.path) if _is_template(frame) else name_function(frame.f_code)
+    """Return the name of its template, function or script."""
+    code = frame.f_code
+    if rank_path(code.co_filename) == LIBRARY and code.co_filename not in _TYPED:
+        return os.path.basename(place.path)
+    if code.co_name != "<module>":
+        return str(getattr(code, "co_qualname", code.co_name)).partition(".<locals>.<")[0]
+    name = os.path.basename(code.co_filename)
+    return " ".join([name, *sys.argv[1:2]]) if name == "manage.py" else name

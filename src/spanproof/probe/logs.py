@@ -69,6 +69,5 @@ def _describe(record: Any, span: Span) -> dict[str, Any]:
     attributes = Place(USER, read_text(path), read_number(line), read_text(function)).describe()
     if count_items(raised) == 3 and is_a(raised[1], BaseException):
         span.logged_error, described = describe_error(raised[1])
-        span.note_wording(raised[1], described["exception.message"])
         attributes.update(described)
     return attributes

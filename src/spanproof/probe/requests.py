@@ -15,7 +15,6 @@ from typing import Any, Final, NamedTuple
 
 from .bodies import QUERY_HASH, hash_data
 from .calls import note_response
-from .former import SECOND_NAMES
 from .guard import Call
 from .masks import mask_own_query
 from .objects import read_number
@@ -104,20 +103,11 @@ def work_for(span: Span | None, place: Place = NOWHERE) -> Iterator[None]:
 
 
 @contextmanager
-def run_work(call: Call, span: Span, *, is_former: bool = False) -> Iterator[None]:
-    """Within a hook: its call works for the span, is sampled, and gives the span its error.
-
-    `is_former` says that the first probe had this hook too.
-    """
-    assert span.work
-    former = span.work.former
-    was_in_hook = former.is_in_hook
-    if is_former:
-        former.was_seen = former.is_in_hook = True
+def run_work(call: Call, span: Span) -> Iterator[None]:
+    """Within a hook: its call works for the span, is sampled, and gives the span its error."""
     with work_for(span), watch(call, span):
         yield
     span.fail(call.error)
-    former.is_in_hook = was_in_hook
 
 
 def find_request() -> Span | None:
@@ -136,14 +126,9 @@ def find_unrouted_request() -> Span | None:
     return span
 
 
-def note_route(span: Span, route: str, handler: object = None, *, former: str = "") -> None:
-    """`handler` is the request's function or class. "" says that no route fits the path.
-
-    `former` is the route as the first probe had it, if it did.
-    """
+def note_route(span: Span, route: str, handler: object = None) -> None:
+    """`handler` is the request's function or class. "" says that no route fits the path."""
     assert span.work
-    if former:
-        span.work.former.route = former
     if handler is not None:
         span.work.handler = locate_definition(handler)
     if not route:
@@ -188,7 +173,6 @@ def note_status(span: Span, status: object, content_type: str = "") -> None:
     note_response(span, number)
     route, path = span.attributes.get("http.route", ""), span.attributes.get("url.path", "")
     if (own := expand_catch_all(route, path, number, content_type)) != route:
-        span.attributes.setdefault(SECOND_NAMES, span.name)
         span.attributes["http.route"] = own
         span.name = span.name.replace(route, own, 1)  # GraphQL's operation may follow it
 
@@ -207,7 +191,6 @@ def end_response(span: Span) -> None:
     if span.work and not span.end:
         begin_response(span)
         span.end = read_clock()
-        span.work.former.describe(span.name, span.attributes)  # a kill may follow
         span.work.announce(span)
 
 

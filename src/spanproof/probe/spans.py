@@ -9,10 +9,10 @@ from collections.abc import Callable
 from contextvars import ContextVar
 from typing import Any, Final
 
-from . import former, otlp, spool
+from . import otlp, spool
 from .checkouts import CHECKOUTS, Checkouts
-from .exceptions import describe_error, is_reworded, unwrap_group
-from .objects import get_class_name, is_a
+from .exceptions import describe_error, unwrap_group
+from .objects import is_a
 from .places import NOWHERE, Place
 from .rows import RowCounts
 from .sampling import list_seen, stop_watching
@@ -140,14 +140,6 @@ class Span:
         self.error, described = describe_error(error)
         self.attributes["error.type"] = described["exception.type"]
         self.events += (("exception", self.end or read_clock(), described),)
-        self.note_wording(error, described["exception.message"])
-        if (work := self.work) and self is work.root and not work.former.is_in_hook:
-            self.attributes[former.UNSEEN] = True
-
-    def note_wording(self, error: BaseException, message: str) -> None:
-        """The first probe called `str`, so its baselines may have another message."""
-        if is_reworded(error, message):
-            self.attributes[former.ERROR] = get_class_name(type(error))
 
     @property
     def traceparent(self) -> str:
@@ -183,9 +175,6 @@ class Work:
         self.handler = NOWHERE
         self.has_framework = self.awaits_route = False
         self.mount = "", ""  # the part of the path that mounts have matched, and its template
-        self.former = former.FormerRequest()
-        if root.foreign is not None:  # the first probe copied the spans of the program's SDK too
-            self.former.was_seen = self.former.is_in_hook = True
 
         # For `sampling`:
         self.marked: set[int] = set()  # the ids of the frames that run for it
@@ -314,7 +303,6 @@ class Work:
         """Add to the root what is known only at its end."""
         self.explain_time(root.end)
         stop_watching(self)
-        self.former.describe(root.name, root.attributes)
         if root.error is not None and (view := self.handler).path:  # its stack may lack it
             root.attributes["spanproof.code.callers"] = f"{view.path}:{view.line} {view.function}"
         if sizes := self.rows.describe():

@@ -19,12 +19,14 @@ from spanproof.findings.spans import NamedSpan
 from spanproof.report.fingerprints import subject
 from spanproof.report.fixed import leave_out_fixed
 from spanproof.report.judging import Judged
+from spanproof.report.keys_in_tests import may_have_missed
 from spanproof.report.model import Report
 from spanproof.report.places import choose_source, describe_callers, describe_place
 from spanproof.report.plan import Plan
 from spanproof.report.results import find_failing, result_of
 from spanproof.report.revisions import mark_later, spare_later
 from spanproof.report.symptoms import outline_unlisted
+from spanproof.report.unmatched import find_unmatched
 from spanproof.topics.registry import Registry
 
 
@@ -39,10 +41,12 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
     accepted: dict[tuple[object, ...], NamedFinding] = {}
     if plan.project:
         judgements = [_read_comments(each, plan, name, accepted) for each in judgements]
+    unmatched = find_unmatched(plan, (name(one) for each in judgements for one in each.findings))
     judgements, fixed = leave_out_fixed(judgements, plan, name, _key)
     if any(plan.known) or accepted or plan.is_fixed:
         judgements = _leave_out_known(judgements, plan, name, left_out, accepted)
-        judgements = [mark_later(each, plan.known.outdated) for each in judgements]
+        was_unseen = partial(_was_unseen, plan.known.released_jobs, name)
+        judgements = [mark_later(each, plan.known.outdated, was_unseen) for each in judgements]
         plan = replace(plan, gate=spare_later(plan.gate, judgements))
         judgements = [_limit_findings(each, plan.limit) for each in judgements]
     is_local = plan.project is not None
@@ -80,9 +84,16 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
         accepted=tuple(accepted.values()),
         unlisted=tuple(outline_unlisted(judgements, plan.registry)),
         fixed=tuple(fixed),
+        unmatched=unmatched,
         registry=Registry(tuple(replace(c, find=None, concerns=None) for c in plan.registry.own)),
     )
     return report, drop_own_evidence(findings, plan.registry)
+
+
+def _was_unseen(
+    released_jobs: set[str] | None, name: Callable[[Finding], NamedFinding], series: Finding
+) -> bool:
+    return released_jobs is not None and may_have_missed(name(series), released_jobs)
 
 
 def _add_code(named: list[NamedFinding], plan: Plan) -> list[NamedFinding]:
@@ -207,7 +218,6 @@ def _name(
         callee=finding.callee,
         brief=hide_credentials(finding.brief),
         tests=tuple(tests),
-        former=tuple(span.former for span in own if span.former),
         culprit=min(culprit, max(len(own) - 1, 0)),
         roles=finding.roles,
         is_of_worst_case=finding.is_of_worst_case,

@@ -1,4 +1,4 @@
-"""What the releases stored of findings: fingerprints and codes. Do not change what this returns.
+"""What the releases stored of findings: their fingerprints. Do not change what this returns.
 
 A fingerprint is made of a finding's code and of the names of what it concerns, never of ids or
 times. Baselines, the server's database and GitHub's alerts store it.
@@ -13,49 +13,6 @@ import re
 from typing import Any, Final
 
 from spanproof.findings.faults import NamedFinding, hash_names
-
-# Of the last release whose baselines do not list the codes.
-_CODES: Final = {
-    "actor": "ask_cycle dead_letter mailbox_growth never_recovers restart_storm starvation "
-    "supervision",
-    "broadcast": "agreement causal_order no_creation no_duplication total_order",
-    "causality": "cycle delivery reversed_edge stale_clock",
-    "channel": "abandoned_sender duplicate growth lost out_of_scope reordered stalled "
-    "starved_branch starved_receiver use_after_close",
-    "commit": "all_prepared atomicity termination",
-    "consensus": "agreement termination validity",
-    "consistency": "causal convergence invariant isolation linearizable mapping sequential session",
-    "convention": "id_in_name span_kind unknown_service",
-    "deadlock": "actual lock_order predicted standstill transient",
-    "detector": "eventual_agreement",
-    "lock": "contention convoy starvation",
-    "log": "before_span out_of_order same_time",
-    "metric": "counted_twice miscounted silent_reset two_writers",
-    "monitor": "violated",
-    "node": "panic",
-    "parallelism": "claim loss stragglers",
-    "pattern": "abandoned_work gap n_plus_one queue retry_storm serial_calls",
-    "paxos": "agreement chosen_value_stays majority_before_decide one_value_per_proposal "
-    "progress promise_kept validity value_rule",
-    "pram": "conflict value",
-    "propagation": "leaked lost",
-    "race": "happens_before lockset predictable schedulable sync_preserving",
-    "raft": "applied_monotonic commit_monotonic commit_rule durable_before_answer "
-    "election_safety implementation_panic leader_append_only leader_completeness "
-    "leader_undisturbed log_matching one_vote_per_term progress "
-    "state_machine_safety term_monotonic votes_suffice",
-    "skew": "adjusted contradiction explained impossible rounded shared_name",
-    "status": "mismatch origin",
-    "structure": "cut_trace_id duplicate_attribute duplicate_span_id end_before_start "
-    "exported_twice invalid_id missing_parent parent_cycle self_link self_parent "
-    "time_unit unusable_time",
-    "turing": "result step table",
-}
-RELEASED_CODES: Final = frozenset(
-    f"{check}.{name}" for check, names in _CODES.items() for name in names.split()
-)
-RELEASED_REVISIONS: Final = {"pattern.n_plus_one": 2}
-"""Those of the release whose baselines list codes, but no revisions."""
 
 _AFTER_FAULTS: Final = (
     (r"in the (\d.*?) after the faults ended", r"in \1 of calm network"),

@@ -15,7 +15,7 @@ from spanproof.calls.funnels import Sending, find_funnels
 from spanproof.drawing.spans import SpanLines
 from spanproof.findings import FINDINGS_MAX, Harm, Judgement
 from spanproof.findings.rates import Receiver
-from spanproof.findings.spans import FormerSpan, NamedSpan, SourceLine
+from spanproof.findings.spans import NamedSpan, SourceLine
 from spanproof.order.clocks import clocks_of
 from spanproof.order.vouched import Vouched
 from spanproof.recording import Recording
@@ -32,10 +32,6 @@ if TYPE_CHECKING:
     from spanproof.scale.parted import Parted
 
 R = TypeVar("R", Recording, "Parted")
-_OF_SECOND_PROBES: Final = [
-    f"spanproof.former.{key}"
-    for key in ("second.names", "second.error", "second.unseen", "new_job")
-]
 THREADED_FROM: Final = 50_000  # spans; with fewer, threads mostly wait for the interpreter's lock
 _FINDING_BYTES: Final = 4000  # with its spans, while the report is made
 _ONE_TRACE: Final = "only one trace was checked, so conflicts with other traces were not looked for"
@@ -267,9 +263,8 @@ def _name_spans(judgements: list[Judgement], plan: Plan) -> Steps[list[Judgement
     of_requests = frozenset().union(
         *(own for each, own in zip(judgements, wanted, strict=True) if each.check in OF_REQUESTS)
     )
-    is_former = plan.known.former is not None
-    name = partial(_name_own_spans, positions, with_stacks=stacks, with_former=is_former)
-    spans = yield from collect(partial(name, of_requests=of_requests), or_)
+    name = partial(_name_own_spans, positions, with_stacks=stacks, of_requests=of_requests)
+    spans = yield from collect(name, or_)
     return [
         replace(each, spans={position: spans[position] for position in sorted(own)})
         for each, own in zip(judgements, wanted, strict=True)
@@ -294,14 +289,6 @@ def _count_own_requests(recording: Recording) -> Counter[Receiver]:
     return count_received(recording.requests, recording.requests.list_entries())
 
 
-def _read_former(recording: Recording, row: int, *, with_first: bool) -> FormerSpan | None:
-    if not (with_first or recording.mentions(*_OF_SECOND_PROBES)):
-        return None
-    from spanproof.calls.former_spans import read_former_span
-
-    return read_former_span(recording.requests, row, with_first=with_first)
-
-
 def _look_above(recording: Recording, row: int) -> tuple[SourceLine | None, str]:
     """Return the nearest line and method of the application, if the span has no line itself."""
     attributes = recording.call_attributes
@@ -314,12 +301,7 @@ def _look_above(recording: Recording, row: int) -> tuple[SourceLine | None, str]
 
 
 def _name_own_spans(
-    positions: np.ndarray,
-    recording: Recording,
-    *,
-    with_stacks: bool,
-    with_former: bool,
-    of_requests: frozenset[int],
+    positions: np.ndarray, recording: Recording, *, with_stacks: bool, of_requests: frozenset[int]
 ) -> dict[int, NamedSpan]:
     lines, rows = SpanLines(recording.spans), recording.find_rows(positions)
     attributes = recording.call_attributes
@@ -333,7 +315,6 @@ def _name_own_spans(
             attributes.read_source(row),
             attributes.read_callers(row),
             attributes.test.at(requests.entry[row]) if requests else "",
-            _read_former(recording, row, with_first=with_former),
             attributes.read_funnel(row),
             *(_look_above(recording, row) if position in of_requests else (None, "")),
         )

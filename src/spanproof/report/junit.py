@@ -33,6 +33,9 @@ def render(report: Report) -> str:
     first = {code.partition(".")[0]: -nth for nth, code in enumerate(reversed(found), 1)}
     for result in sorted(report.checks, key=lambda r: first.get(r.check, 0)):  # causes first
         root.append(_suite(result, found, report))
+    if len(root) and (remarks := [remark for read in report.inputs for remark in read.remarks]):
+        lines = (printable(remark, _MESSAGE_MAX) for remark in remarks)
+        ET.SubElement(root[0], "system-out").text = _text("\n".join(lines))
     for name in ("tests", "failures", "errors"):
         root.set(name, str(sum(int(suite.get(name, "0")) for suite in root)))
     ET.indent(root)

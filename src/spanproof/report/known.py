@@ -1,8 +1,6 @@
 """Findings that were settled once: ignored by code and service, or known from a baseline.
 
-A baseline knows a fault by its identity, which is the same in a later build. The baselines of
-earlier releases have only fingerprints, which tell fewer faults apart. Those of the first probes
-have other names for some faults (former_names.py).
+A baseline knows a fault by its identity, which is the same in a later build.
 """
 
 from __future__ import annotations
@@ -18,16 +16,14 @@ from spanproof.findings import Harm
 from spanproof.findings.credentials import hide_in_message
 from spanproof.findings.faults import NamedFinding, identify
 from spanproof.guards.reading import read_json
-from spanproof.report.fingerprints import RELEASED_CODES, RELEASED_REVISIONS, fingerprint, subject
-from spanproof.report.former_names import (
-    find_renamed,
-    had_same_harm,
-    identify_renamed,
-    match_former_names,
+from spanproof.report.fingerprints import fingerprint, subject
+from spanproof.report.keys_in_tests import (
+    identify_as_released,
+    is_before_release,
+    list_released_jobs,
 )
 from spanproof.report.revisions import REVISIONS, find_outdated
 from spanproof.topics.registry import BUILT_IN, Registry
-from spanproof.topics.requests.codes import CODES as OF_REQUESTS
 from spanproof.topics.requests.codes import INCIDENT
 
 SCHEMA: Final = "spanproof.baseline/1"
@@ -36,37 +32,33 @@ _WRITE: Final = "write one with spanproof check --write-baseline FILE"
 
 class _Entry(NamedTuple):
     code: str
-    fingerprint: str
-    identity: str  # "" in the baselines of earlier releases
+    identity: str  # its fingerprint, if it has nothing else
     is_minor: bool
-    names: str
+    names: str  # "" if it has only a fingerprint
 
 
 class Known(NamedTuple):
     """`codes` are ignored everywhere, and `of` (code → services) there.
 
-    `baseline` has the code of each known fingerprint. Its entries are compared by their
-    `identities`; those that a release wrote have none, and their fingerprints are `released`.
-    `later_codes` did not exist when it was written. The `minor` identities cover only minor ones.
-    `outdated` has its revision of each rule that has grown since. `former` has its entries by
-    code if the first probes may have written it, and is None otherwise.
+    `baseline` has the code of each known identity. The `minor` ones cover only minor findings.
+    `later_codes` did not exist when it was written, and `outdated` has its revision of each rule
+    that has grown since. If it `is_old`, its entries need not match. keys_in_tests.py explains
+    `released_jobs`.
     """
 
     codes: frozenset[str]
     of: dict[str, set[str]]
     baseline: dict[str, str]
-    identities: frozenset[str] = frozenset()
-    released: frozenset[str] = frozenset()
     later_codes: frozenset[str] = frozenset()
     minor: frozenset[str] = frozenset()
     outdated: dict[str, int] = {}  # noqa: RUF012 - never changed
-    former: dict[str, list[_Entry]] | None = None
+    is_old: bool = False
+    released_jobs: set[str] | None = None
 
     @property
     def one_by_one(self) -> set[str]:
         """Codes of which each finding has to be looked at."""
-        of_probes = OF_REQUESTS if self.former is not None else ()
-        return {*self.of, *self.baseline.values(), *self.outdated, *of_probes} - self.codes
+        return {*self.of, *self.baseline.values(), *self.outdated} - self.codes
 
     def ignores(self, finding: NamedFinding) -> bool:
         """A finding that says whose fault it is, is ignored only if each of those services is."""
@@ -79,26 +71,17 @@ class Known(NamedTuple):
 
     def knows(self, finding: NamedFinding) -> bool:
         """A finding is new if any of its series is."""
-        is_minor, series = finding.harm is Harm.MINOR, finding.series or (finding,)
-        return bool(self.baseline) and all(self._has_series(s, is_minor=is_minor) for s in series)
+        too_minor = frozenset() if finding.harm is Harm.MINOR else self.minor
+        return all(self.find_entries(one) - too_minor for one in finding.series or (finding,))
 
-    def _has_series(self, series: NamedFinding, *, is_minor: bool) -> bool:
-        if self.former and series.former and (entries := self.former.get(series.code)):
-            names = match_former_names(series.code, series.key, series.former)
-            any_harm = is_minor or not had_same_harm(series.code, series.former)
-            if any(names.fullmatch(one.names) for one in entries if any_harm or not one.is_minor):
-                return True
-        former, of_test = identify_renamed(series), bool(series.tests)
-        renamed = find_renamed(former, self.identities, self.outdated, of_test=of_test)
-        if renamed - self.minor or (renamed and is_minor):
-            return True
-        if not is_minor and identify(series) in self.minor:
-            return False
-        return self.has(identify(series), fingerprint(series))
-
-    def has(self, identity: str, released: str) -> bool:
-        """Whether the baseline has this identity, or only a fingerprint, which is this one."""
-        return identity in self.identities or released in self.released
+    def find_entries(self, series: NamedFinding) -> set[str]:
+        """Return the identities under which the baseline has this series."""
+        if not self.baseline:
+            return set()
+        identities = {identify(series)}
+        if self.released_jobs is not None:
+            identities.add(identify_as_released(series))
+        return self.baseline.keys() & identities
 
 
 def known(
@@ -122,49 +105,41 @@ def known(
                 everywhere.add(code)
     if baseline is None:
         return Known(frozenset(everywhere), of, {})
-    entries, codes, revisions, is_former = _read(Path(baseline))
-    by_code: dict[str, list[_Entry]] = {}
-    for one in entries:
-        by_code.setdefault(one.code, []).append(one)
+    entries, codes, revisions = _read(Path(baseline))
+    keys = [one.names for one in entries]
     return Known(
         frozenset(everywhere),
         of,
-        {one.fingerprint: one.code for one in entries},
-        frozenset(one.identity for one in entries),
-        frozenset(one.fingerprint for one in entries if _has_only_fingerprint(one)),
-        frozenset(BUILT_IN.list_codes()) - codes,
-        frozenset(one.identity for one in entries if one.is_minor),
-        find_outdated(revisions),
-        by_code if is_former else None,
+        baseline={one.identity: one.code for one in entries},
+        later_codes=_find_later_codes(codes),
+        minor=frozenset(one.identity for one in entries if one.is_minor),
+        outdated=find_outdated(revisions),
+        is_old=is_before_release(revisions) or not all(keys),
+        released_jobs=list_released_jobs(keys, revisions),
     )
 
 
-def _has_only_fingerprint(entry: _Entry) -> bool:
-    """The identity that release 0.3.0 gave a race is its fingerprint, and it still has that."""
-    is_of_race = entry.code.startswith("replay.")
-    return not entry.identity or (is_of_race and entry.identity == entry.fingerprint)
+def _find_later_codes(listed: frozenset[str]) -> frozenset[str]:
+    """A list with an unknown code is damaged or of a later version, so it excuses nothing."""
+    current = frozenset(BUILT_IN.list_codes())
+    return current - listed if listed <= current else frozenset()
 
 
-def _read(path: Path) -> tuple[list[_Entry], frozenset[str], dict[str, int], bool]:
-    """Return its entries, the codes that existed, and their revisions above 1.
-
-    Last comes whether the release of the first probes wrote it, with codes but no revisions.
-    """
+def _read(path: Path) -> tuple[list[_Entry], frozenset[str], dict[str, int]]:
+    """Return its entries, the codes that existed, and their revisions above 1."""
     content = read_json(str(path), _WRITE)
     with suppress(TypeError, KeyError):
         if content["schema"] == SCHEMA:
             entries = [
                 _Entry(
                     str(one["code"]),
-                    str(one["fingerprint"]),
-                    str(one.get("identity") or ""),
+                    str(one.get("identity") or one["fingerprint"]),
                     one.get("minor") is True,
                     str(one.get("names", "")),
                 )
                 for one in content["findings"]
             ]
-            if (codes := content.get("codes")) is None:
-                return entries, RELEASED_CODES, {}, False
+            codes = content.get("codes", [*BUILT_IN.list_codes()])
             revisions = content.get("revisions", {})
             if (
                 isinstance(codes, list)
@@ -172,10 +147,7 @@ def _read(path: Path) -> tuple[list[_Entry], frozenset[str], dict[str, int], boo
                 and isinstance(revisions, dict)
                 and all(type(number) is int and number >= 1 for number in revisions.values())
             ):
-                # An unknown name is damaged, or of a later version, which has all released codes.
-                is_exact = BUILT_IN.list_codes().keys() >= set(codes)
-                existing = frozenset(codes) if is_exact else RELEASED_CODES.union(codes)
-                return entries, existing, RELEASED_REVISIONS | revisions, "revisions" not in content
+                return entries, frozenset(codes), revisions
     raise UsageError(f"{path}: not a spanproof baseline", _WRITE)
 
 

@@ -100,6 +100,7 @@ class Report:
     accepted: tuple[NamedFinding, ...] = ()  # internal; by the comment that is their `source`
     unlisted: tuple[NamedFinding, ...] = ()  # internal; outlines, which the first line counts
     fixed: tuple[NamedFinding, ...] = ()  # internal; `dev` has confirmed their fixes
+    unmatched: frozenset[str] = frozenset()  # internal; entries of an old baseline, by identity
     faults: tuple[Fault, ...] = field(init=False, compare=False)  # internal; of `findings`
 
     def __post_init__(self) -> None:

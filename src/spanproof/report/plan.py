@@ -42,6 +42,7 @@ class Plan:
     code_version: int = 0  # the time of the last edit that the recorded code has, if it is known
     losses: tuple[str, ...] = ()  # sentences on what never reached the input
     failure: str = ""  # how the user's command has ended, if that fails the run
+    renewal: str = "spanproof check INPUT --write-baseline FILE"  # writes the baseline again
     # Whether `dev` has confirmed the fix of a finding. It returns None for an unknown one.
     is_fixed: Callable[[NamedFinding], bool | None] | None = None
 

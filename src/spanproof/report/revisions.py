@@ -4,18 +4,16 @@ A rule gets a new revision when it begins to find more than the last release did
 number to the added findings (`Impact.revision`), and leaves all others at 1. A baseline records the
 revisions that wrote it. A finding with a higher one is shown, but fails nothing until the baseline
 is written again. So a baseline from before the last release excuses what one of that release does.
-The same holds for a finding that earlier probes could not see (former_names.py).
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Final
 
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.races import BY_HARM
-from spanproof.report.former_names import was_unseen, was_unseen_later
 from spanproof.report.gate import Gate
 
 REVISIONS: Final = {
@@ -67,8 +65,10 @@ def find_outdated(recorded: Mapping[str, int]) -> dict[str, int]:
     return {code: old for code, now in REVISIONS.items() if (old := recorded.get(code, 1)) < now}
 
 
-def mark_later(judgement: Judgement, outdated: Mapping[str, int]) -> Judgement:
-    """Mark the findings that the baseline's revisions could not make, and list them last.
+def mark_later(
+    judgement: Judgement, outdated: Mapping[str, int], was_unseen: Callable[[Finding], bool]
+) -> Judgement:
+    """Mark the findings that the baseline's revisions or probes could not make, and list them last.
 
     A finding that joins several series is later only if each of them is. Those that the baseline
     knows must have been taken out.
@@ -76,9 +76,7 @@ def mark_later(judgement: Judgement, outdated: Mapping[str, int]) -> Judgement:
 
     def is_later(series: Finding) -> bool:
         first = series.impact.revision
-        spans = [*filter(None, (judgement.spans[row].former for row in series.rows))]
-        is_unseen = was_unseen(series.code, spans) or was_unseen_later(series.code, spans, outdated)
-        return is_unseen or first > outdated.get(series.code, first)
+        return first > outdated.get(series.code, first) or was_unseen(series)
 
     def mark(finding: Finding) -> Finding:
         if not all(map(is_later, finding.series or (finding,))):

@@ -19,6 +19,7 @@ from spanproof.report.judging import apply_plan, judge
 from spanproof.report.model import LazyText, Pictures, Report
 from spanproof.report.plan import Plan, make_plan
 from spanproof.report.results import add_failure, add_losses
+from spanproof.report.unmatched import note_unmatched
 from spanproof.rules.check import Check
 from spanproof.scale.opening import run_opened
 from spanproof.scale.options import ScalingOptions, split_options
@@ -116,7 +117,7 @@ def follow_plan(
     """The report of a recording, with what its page needs."""
     recording = apply_plan(plan, recording)  # type: ignore[type-var] # either kind stays itself
     report, findings = assemble(plan, judge(plan, recording))
-    losses = [*plan.losses]
+    report, losses = note_unmatched(report, plan.renewal), [*plan.losses]
     if skipped := [read.path for read in report.inputs if "not_a_trace" in read.notes]:
         from spanproof.report.collector_losses import list_collector_losses
 

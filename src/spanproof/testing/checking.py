@@ -178,7 +178,7 @@ class Checking:
 
 def make_outcome(pending: Pending, report: Report) -> Outcome:
     """Return what the summary needs of a test's report."""
-    return Outcome(
+    outcome = Outcome(
         verdict=report.verdict.word,
         reason="",
         n_spans=pending.n_spans,
@@ -196,6 +196,9 @@ def make_outcome(pending: Pending, report: Report) -> Outcome:
             if finding.needs_baseline_entry
         ],
     )
+    if pending.policy.plan.known.is_old:
+        outcome["unmatched"] = [*report.unmatched]
+    return outcome
 
 
 def _describe_error(error: SpanproofError) -> tuple[Outcome, str]:

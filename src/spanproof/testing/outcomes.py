@@ -27,6 +27,7 @@ class Outcome(TypedDict):
     n_accepted: int  # findings that a comment accepts
     n_later: int  # findings that no rule made when the baseline was written
     findings: list[list[str]]
+    unmatched: NotRequired[list[str]]  # the entries of an old baseline that it has no finding for
     explanations: NotRequired[list[Explanation]]
 
 

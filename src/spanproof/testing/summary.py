@@ -15,6 +15,7 @@ from spanproof.findings.faults import NamedFinding, name_tests
 from spanproof.findings.printable import printable
 from spanproof.recording.output import written
 from spanproof.report.known import baseline_of, refuse_other_file, refuse_partial
+from spanproof.report.unmatched import describe_unmatched
 from spanproof.testing.outcomes import TEST_FAILED, Outcome
 from spanproof.testing.plugin import NAME
 from spanproof.testing.policy import Policies
@@ -89,7 +90,7 @@ class Summary:
             terminalreporter.line(
                 f"unknown: nothing was traced, so this run does not pass; {remedy}", red=True
             )
-        for line in (*self._list_lines(), *self._baseline_lines):
+        for line in (*self._list_lines(), *self._list_unmatched(), *self._baseline_lines):
             terminalreporter.line(line)
 
     def _is_unknown(self) -> bool:
@@ -180,6 +181,12 @@ class Summary:
                 f"newer than the baseline, so not failing: {plural(n_later, 'finding')}; "
                 "renew it with --spanproof-write-baseline FILE"
             )
+
+    def _list_unmatched(self) -> Iterator[str]:
+        """A line for the entries of an old baseline that no test has matched."""
+        by_test = [one["unmatched"] for one in self._outcomes.values() if "unmatched" in one]
+        if by_test and (unmatched := set(by_test[0]).intersection(*by_test)):
+            yield describe_unmatched(len(unmatched), "pytest --spanproof-write-baseline FILE")
 
     def _shorten(self, lines: Iterator[str]) -> list[str]:
         every = list(lines)

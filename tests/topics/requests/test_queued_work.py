@@ -18,7 +18,6 @@ from tests.support.parts import differences
 from tests.support.request_worlds import Script, asks
 
 import spanproof
-from spanproof.report.fingerprints import RELEASED_CODES
 from spanproof.report.known import baseline_of
 
 WEB, WORKER, SECOND = host("web"), host("worker"), host("worker", "second")
@@ -314,7 +313,8 @@ def test_a_cause_that_an_old_baseline_lacks_excuses_no_new_error(tmp_path):
     world = Script()
     for nth, sent in enumerate([send(world, 0)] * 5):
         world.add(WORKER, "run", CONSUMER, 100 * nth + 5, 50, sent, error="no address")
-    known = json.loads(baseline_of(())[0]) | {"codes": sorted(RELEASED_CODES)}
+    known = json.loads(baseline_of(())[0])
+    known["codes"].remove("pattern.poison_message")
     (path := tmp_path / "known.json").write_text(json.dumps(known))
     report = spanproof.check(world.table, baseline=path, fail_on="bug")
     assert [one.check for one in report.checks if one.verdict.exit_status] == ["status"]

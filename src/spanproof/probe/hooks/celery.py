@@ -49,7 +49,6 @@ def trace_tasks(module: Any) -> None:
             span = start_task(f"process {name}", attributes, _take_header(request))
             assert span.work
             span.work.handler = locate_definition(peek(task, "run"))
-            span.work.former.was_seen = span.work.former.is_in_hook = True  # also for its outcome
             with run_work(call, span):
                 yield
             outcome = peek(call.result, "info")  # of a failure or a retry

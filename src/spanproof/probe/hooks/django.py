@@ -38,7 +38,7 @@ def trace_requests(module: Any) -> None:
         is_mounted = outer and outer.work and outer.work.has_framework
         span, is_owner = open_request(_read_head(request), is_framework=True)
         note_route(span, "")
-        with run_work(call, span, is_former=True):
+        with run_work(call, span):
             yield
         if "http.route" not in span.attributes:  # middleware may have resolved it
             _note_match(span, peek(request, "resolver_match"))
@@ -87,7 +87,7 @@ def _note_match(span: Span, match: object) -> None:
         view = peek(match, "func")
         owner = peek_first(view, "model_admin", "view_class", "cls")
         own = f"/{simplify_pattern(read_text(peek(match, 'route')))}"
-        note_route(span, span.work.mount[1] + own, view if owner is None else owner, former=own)
+        note_route(span, span.work.mount[1] + own, view if owner is None else owner)
 
 
 def follow_streams(module: Any) -> None:

@@ -12,10 +12,7 @@ from ..requests import find_request, find_unrouted_request, note_route, restore_
 
 
 def trace_requests(module: Any) -> None:
-    @around(module.Flask, "wsgi_app")
-    def serve(call: Call) -> Steps:
-        return serve_wsgi(call, is_former=True)
-
+    around(module.Flask, "wsgi_app")(serve_wsgi)
     around(module.Flask, "handle_exception")(_handle_exception)
     _find_routes(sys.modules["flask.ctx"])
 
@@ -41,7 +38,7 @@ def _find_routes(contexts: Any) -> None:
         view_class = peek(view, "view_class")
         root, own = read_text(peek(request, "root_path")), read_text(peek(rule, "rule"))
         handler = view if view_class is None else view_class
-        note_route(span, restore_mounts(span, root) + own, handler, former=root + own)
+        note_route(span, restore_mounts(span, root) + own, handler)
 
 
 def _handle_exception(call: Call) -> Steps:

@@ -10,7 +10,6 @@ from dis import opmap
 from typing import Any, Final
 
 from ..files import APPLICATION
-from ..former import UNSEEN
 from ..guard import Call, Steps, after, around
 from ..objects import count_items, get_class_name, get_module_name, list_bases, peek, read_text
 from ..places import rank_path
@@ -19,9 +18,6 @@ from ..rounds import Resolvers
 
 _NAME: Final = "graphql.operation.name"
 _NAME_MAX: Final = 100
-# For the baselines of the second release, which named no operation and saw no such exception.
-_SECOND_NAMES: Final = "spanproof.former.second.names"
-_SECOND_UNSEEN: Final = "spanproof.former.second.unseen"
 # Outside GraphQL, frameworks answer these with a status below 500.
 _REFUSALS: Final = frozenset({
     "APIException", "GraphQLError", "Http404", "HTTPException", "PermissionDenied",
@@ -47,7 +43,6 @@ def _name_request(executor: object, _result: None, _keywords: object) -> None:
     if text := read_text(peek(name, "value"))[:_NAME_MAX]:
         kind = read_text(peek(operation, "operation", "_value_"))
         span.attributes.update({"graphql.operation.type": kind, _NAME: text})
-        span.attributes.setdefault(_SECOND_NAMES, span.name)
         span.name += f" ({text})"
         span.work.announce(span)
 
@@ -59,7 +54,6 @@ def _note_error(call: Call) -> Steps:
         error = original
     if (span := find_request()) and span.error is None and not _is_answer(error):
         span.fail(error)
-        span.attributes[_SECOND_UNSEEN] = span.attributes[UNSEEN] = True
     yield
 
 

@@ -15,7 +15,7 @@ from ..sampling import watch
 def trace_requests(module: Any) -> None:
     @around(module.Starlette, "__call__")
     def serve(call: Call) -> Steps:
-        return serve_asgi(call, has_routes=True, is_former=True)
+        return serve_asgi(call, has_routes=True)
 
 
 def find_routes(module: Any) -> None:
@@ -28,8 +28,6 @@ def find_routes(module: Any) -> None:
             scope = call.get(1, "scope")
             root, matched = (read_text(peek_item(scope, k)) for k in ("app_root_path", "root_path"))
             note_mount(span, root, matched, read_text(peek(call.get(0), "path")))
-            if span.work and (route := peek_item(scope, "route")) is not None:
-                span.work.former.route = matched + read_text(peek(route, "path"))
         yield
 
 
@@ -49,7 +47,7 @@ def _handle(call: Call) -> Steps:
         path = peek(included, "original_route") is route and read_text(peek(included, "path"))
         root = read_text(peek_item(scope, "root_path"))
         whole = restore_mounts(span, root) + (path or own)
-        note_route(span, whole, peek(route, "endpoint"), former=root + own)
+        note_route(span, whole, peek(route, "endpoint"))
         with watch(call, span):
             yield
 

@@ -12,10 +12,6 @@ const { reportUnseen } = require("./spool.cjs");
 const { hashValues, readStatement } = require("./statements.cjs");
 const { bind, follow, wrap } = require("./wrapping.cjs");
 
-// The first release of this probe used the official instrumentations. They had none for the other
-// drivers, and reached neither the modules of Jest nor the bundles of Next.js, which leave out pg.
-const FORMER_DRIVERS = new Set(["knex", "mysql2", "pg"]);
-
 // These ORMs build on Knex or Kysely. Their words count if the application calls their package.
 const MAPPER = /^(?:(objection|bookshelf)$|@adonisjs\/(lucid)$|@(mikro-orm)\/)/;
 
@@ -33,7 +29,6 @@ function createCall(name, attributes, entry, kind = CLIENT) {
     return undefined;
   }
   notePlaces(attributes, entry, parent.work);
-  parent.work.noteEntry?.(entry);
   return new Span(name, kind, attributes, parent);
 }
 
@@ -67,12 +62,6 @@ function findMapper({ called = "" }) {
   return MAPPER.exec(called)?.slice(1).find(Boolean);
 }
 
-function wasUnseen(driver, orm) {
-  if (!FORMER_DRIVERS.has(driver) && !FORMER_DRIVERS.has(orm)) return true;
-  // Reading a variable is slow, so this comes last.
-  return Boolean(process.env.JEST_WORKER_ID || (driver !== "pg" && process.env.NEXT_RUNTIME));
-}
-
 function startQuery(driver, database, statement, values, entry) {
   if (ownSdk.isExporting() && !ownSdk.instruments(driver) && !ownSdk.instruments(entry.orm)) {
     const reason = "the application's own OpenTelemetry SDK does not instrument it";
@@ -85,7 +74,6 @@ function startQuery(driver, database, statement, values, entry) {
     return undefined;
   }
   database["spanproof.orm.name"] = findMapper(entry) ?? entry.orm;
-  if (wasUnseen(driver, entry.orm)) database["spanproof.former.unseen"] = true;
   const span = createCall("query", database, entry);
   if (span) noteStatement(span, statement, values);
   return span?.begin();

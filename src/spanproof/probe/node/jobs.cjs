@@ -33,7 +33,6 @@ class Job extends Work {
 
   constructor(place, test, turn) {
     super(new Span(nameJob(place), INTERNAL, {}));
-    this.root.attributes["spanproof.former.unseen"] = true; // the first release had no jobs
     this.test = test;
     this.turn = turn;
     this.root.start = this.root.end = this.readClock();
@@ -120,4 +119,4 @@ function findJob(entry) {
   return entry.job?.root;
 }
 
-module.exports = { findJob, nameJob, noteListening, noteServing };
+module.exports = { findJob, noteListening, noteServing };

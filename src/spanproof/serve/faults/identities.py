@@ -71,7 +71,7 @@ class Identities:
         series = self._list(fault)
         if not series:
             return fault in known.baseline
-        return all(known.has(identity, released) for identity, released in series)
+        return all(identity in known.baseline for identity, _fingerprint in series)
 
     def compact(self) -> None:
         self._execute(

@@ -15,12 +15,6 @@ function noteException(error, request = findParent()?.work) {
   if (request) request.exception ??= error;
 }
 
-/** As `noteException`, for Express and Nest, whose exceptions the first release saw too. */
-function noteFormerException(error, request = findParent()?.work) {
-  noteException(error, request);
-  if (request) request.hadException = true;
-}
-
 /** As `noteException`, but the request fails whatever its status is. */
 function noteCrash(error) {
   const request = findParent()?.work;
@@ -46,7 +40,7 @@ function restorePattern(path, params) {
 /** Source: lib/layer.js of `router`. With a subscriber, its channel would mark failed requests. */
 function expressLayer({ prototype }) {
   wrap(prototype, "handle_error handleError", (_, [error, message]) =>
-    noteFormerException(error, findRequest(message)),
+    noteException(error, findRequest(message)),
   );
   wrap(prototype, "handle_request handleRequest", (layer, values) => {
     const [message, , next] = values;
@@ -59,14 +53,13 @@ function expressLayer({ prototype }) {
       const own = restorePattern(base.slice(outer.length), peek(message, "params"));
       mounts.set(base, mounts.get(outer) + own);
     }
-    request.lastMount = mounts.get(base);
     if (layer.route) {
       request.noteRoute(`${mounts.get(base)}${layer.route.path}`.replace(/(?<=.)\/$/, ""));
       // Only the route gets this function. If it is the last layer, no other sees its error.
       values[2] = bind(
         next,
         request.context,
-        (error) => isObject(error) && noteFormerException(error, request),
+        (error) => isObject(error) && noteException(error, request),
       );
     }
     // Middleware may call `next` from a callback that has lost the context.
@@ -88,16 +81,16 @@ function honoContext(context, _above, matches) {
   const routes = (matches?.[0] ?? []).map(([[, route]]) => route);
   const isHandler = ({ method, path }) => method !== "ALL" && !path.endsWith("*");
   const route = routes.find(isHandler) ?? routes.findLast(({ path }) => !path.endsWith("*"));
-  request.noteNewRoute(route?.path);
+  request.noteRoute(route?.path);
   request.beforeEnd = () => {
-    request.noteNewRoute(route?.path); // it is more exact than that of Next.js around it
+    request.noteRoute(route?.path); // it is more exact than that of Next.js around it
     noteException(peek(context, "error"), request);
   };
 }
 
 /** ExceptionsHandler, which gets every exception of a controller. */
 function nestErrors({ prototype }) {
-  wrap(prototype, "next", (_, [error]) => noteFormerException(error));
+  wrap(prototype, "next", (_, [error]) => noteException(error));
 }
 
 /** The status is usually 200. Resolvers also throw to refuse a request, which is no crash. */
@@ -111,7 +104,7 @@ function resolverError(error) {
 function noteNextError(error, details) {
   if (/^(AbortError|ResponseAborted)$/.test(readText(error, "name"))) return;
   noteCrash(error);
-  findParent()?.work.noteNewRoute?.(readText(details, "routePath"));
+  findParent()?.work.noteRoute?.(readText(details, "routePath"));
 }
 
 /** DevServer, in server/dev/next-dev-server.ts. */

@@ -43,11 +43,6 @@ class HttpRequest extends Request {
   #failedProcedure = undefined; // the first exception
   #refusal = undefined;
   beforeEnd = undefined; // for a framework whose route is known only then
-  // What the first release of this probe had, for its baselines (calls/former_spans.py).
-  formerRoute = undefined; // if it may be another one; "" for none
-  lastMount = undefined; // which named a request of Express that reached no route
-  hadException = false;
-  #secondName = undefined; // likewise for the second release
   #hasInnerRoute = false;
 
   constructor(message) {
@@ -76,24 +71,15 @@ class HttpRequest extends Request {
   noteRoute(route) {
     const { root } = this;
     if (typeof route !== "string" || route === root.attributes["http.route"] || root.end) return;
-    if (/\/trpc\/[[:*{]/.test(route)) {
-      this.formerRoute ??= route;
-      return; // all procedures have it, and the path tells them apart
-    }
+    if (/\/trpc\/[[:*{]/.test(route)) return; // all procedures have it, and the path tells them apart
     root.attributes["http.route"] = route;
     root.name = `${root.attributes["http.request.method"]} ${route}`;
     this.write(root, "running", true);
   }
 
-  /** As `noteRoute`, for one that the first release did not find. */
-  noteNewRoute(route) {
-    if (typeof route === "string") this.formerRoute ??= this.root.attributes["http.route"] ?? "";
-    this.noteRoute(route);
-  }
-
   /** For a framework that runs within any server. It may handle further requests for this one. */
   noteInnerRoute(route) {
-    if (!this.#hasInnerRoute) this.#rename(route);
+    if (!this.#hasInnerRoute) this.noteRoute(route);
     this.#hasInnerRoute = true;
   }
 
@@ -106,20 +92,11 @@ class HttpRequest extends Request {
     this.#failedProcedure ??= error;
   }
 
-  /** For a route that neither of the first two releases found. */
-  #rename(route) {
-    const { attributes, name } = this.root;
-    if (typeof route !== "string" || route === attributes["http.route"]) return;
-    this.#secondName ??= name;
-    this.formerRoute ??= attributes["http.route"] ?? this.lastMount ?? "";
-    this.noteRoute(route);
-  }
-
   #nameEndpoint(response) {
     const { "http.route": route, "url.path": path } = this.root.attributes;
-    if (this.procedures) this.#rename(nameProcedures(route, path, this.procedures));
+    if (this.procedures) this.noteRoute(nameProcedures(route, path, this.procedures));
     else if (route)
-      this.#rename(expandCatchAll(route, path, response.statusCode, () => isHtml(response)));
+      this.noteRoute(expandCatchAll(route, path, response.statusCode, () => isHtml(response)));
   }
 
   #recordException(statusCode) {
@@ -128,24 +105,9 @@ class HttpRequest extends Request {
       root.recordException(this.exception);
     } else if (this.#failedProcedure) {
       root.recordException(this.#failedProcedure);
-      if (statusCode >= 500)
-        root.attributes["spanproof.former.second.error"] = `HTTP ${statusCode}`;
-      else root.attributes["spanproof.former.second.unseen"] = true;
     } else if (this.#refusal && statusCode >= 500) {
       root.recordException(this.#refusal);
-      root.attributes["spanproof.former.second.error"] = `HTTP ${statusCode}`;
     }
-  }
-
-  #describeFormer(statusCode) {
-    const { attributes, events, name } = this.root;
-    const route = this.formerRoute ?? attributes["http.route"] ?? this.lastMount ?? "";
-    const former = `${attributes["http.request.method"]} ${route}`.trimEnd();
-    if (former !== name) attributes["spanproof.former.names"] = former;
-    attributes["spanproof.former.second.names"] = this.#secondName;
-    if (events.every((event) => event.name !== "exception") || this.hadException) return;
-    if (statusCode >= 500) attributes["spanproof.former.error"] = "status";
-    else attributes["spanproof.former.unseen"] = true;
   }
 
   #nameOperation() {
@@ -153,7 +115,7 @@ class HttpRequest extends Request {
     const json = this.isJson ? this.body.text.slice(0, BODY_MAX) : undefined;
     const operation = readOperation(json, this.query);
     if (!operation) return;
-    this.noteNewRoute(attributes["http.route"] ?? attributes["url.path"]);
+    this.noteRoute(attributes["http.route"] ?? attributes["url.path"]);
     attributes["graphql.operation.type"] = operation.type;
     attributes["graphql.operation.name"] = operation.name;
     this.root.name += ` (${operation.name})`;
@@ -165,14 +127,13 @@ class HttpRequest extends Request {
     countRequests(-1);
     if (statusCode < 500) noteServing();
     const page = peek(message, NEXT_META, "match", "definition", "pathname");
-    if (page !== "/_error" && page !== "/500") this.noteNewRoute(page);
+    if (page !== "/_error" && page !== "/500") this.noteRoute(page);
     this.beforeEnd?.();
     this.#nameEndpoint(response);
     this.#nameOperation();
     for (const span of [...this.running].reverse()) span.endEarly?.();
     this.#recordException(statusCode);
     this.root.noteStatus(statusCode);
-    this.#describeFormer(statusCode);
     this.root.attributes["spanproof.request.body_hash"] = this.body.describe(
       message.readableDidRead,
     );

@@ -1,7 +1,6 @@
 // The jobs of BullMQ, pg-boss and graphile-worker. Each run of a handler is a trace of its own.
 // Source of the attributes: OpenTelemetry semantic conventions 1.37, for messaging spans.
 
-const { nameJob } = require("../jobs.cjs");
 const ownSdk = require("../own_sdk.cjs");
 const { CONSUMER, Request, Span, readText } = require("../spans.cjs");
 const { reportWorker } = require("../unseen.cjs");
@@ -11,7 +10,6 @@ const { follow, getContext, isObject, peek, runIn, wrap } = require("../wrapping
 const HOUSEKEEPING = { entry: { isOuter: true, isTool: true, places: [] } };
 // A job of BullMQ throws these to be run later (handleFailed in classes/worker.ts).
 const POSTPONING = /^(Delayed|Waiting|WaitingChildren)Error$|^bullmq:rateLimitExceeded$/;
-const N_FORMER_MAX = 20;
 
 let hasPgBossTelemetry = false;
 
@@ -20,8 +18,6 @@ function isHousekeeping() {
 }
 
 class QueuedJob extends Request {
-  #formerNames = new Set();
-
   constructor(system, task, attributes) {
     super(
       new Span(`process ${task}`, CONSUMER, {
@@ -30,22 +26,12 @@ class QueuedJob extends Request {
         "messaging.operation.type": "process",
         "messaging.destination.name": task,
         ...attributes,
-        "spanproof.former.unseen": true,
       }),
     );
   }
 
-  /** Earlier releases took the calls of a handler for those of a script. */
-  noteEntry({ places }) {
-    if (places.length > 0 && this.#formerNames.size < N_FORMER_MAX)
-      this.#formerNames.add(nameJob(places.at(-1)));
-  }
-
   finish(error) {
     const { root } = this;
-    root.attributes["spanproof.former.second.names"] =
-      [...this.#formerNames].join("\n") || undefined;
-    root.attributes["spanproof.former.second.unseen"] = true;
     if (["name", "message"].some((key) => POSTPONING.test(readText(error, key)))) {
       root.attributes["spanproof.job.postponed"] = true;
     } else if (error) {
