@@ -2,20 +2,23 @@
 
 from __future__ import annotations
 
+import logging
+import os
 import shutil
 import ssl
 import subprocess
+import sys
 from email.utils import formatdate
-from urllib.parse import urlsplit
 
 import pytest
+import urllib3
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceResponse
 from opentelemetry.proto.logs.v1.logs_pb2 import LogsData
 from tests.support.receiver import OK, receiver, record, recording
 
 from spanproof.errors import UsageError
+from spanproof.runtime import instrument, uninstrument
 from spanproof.runtime.recorder import Recorder, endpoint, posting
-from spanproof.runtime.recorder.sinks import RefusedError
 
 pytestmark = pytest.mark.integration
 
@@ -114,7 +117,7 @@ def test_one_time_out_is_waited_for_not_one_a_piece(status, timeout, monkeypatch
 @pytest.mark.parametrize("asked", ["0", formatdate(0, usegmt=True), "soon", "2"])
 def test_retry_after_never_shortens_a_pause(asked, monkeypatch):
     pauses = []
-    monkeypatch.setattr(posting.time, "sleep", pauses.append)
+    monkeypatch.setattr(posting, "sleep", pauses.append)
     busy = (503, {"Retry-After": asked}, b"")
     with receiver(busy, busy) as (url, _got), recording(endpoint=url) as recorder:
         record(recorder, "a")
@@ -130,6 +133,56 @@ def test_rejected_open_spans_are_reported(capsys):
         recorder.get_tracer("a").start_span("open")
     assert "1 open span not written" in capsys.readouterr().err
     assert " Python/3." in got[0].headers["User-Agent"]
+
+
+# -- the program notices nothing
+
+
+def test_only_the_program_s_own_requests_are_logged(caplog, monkeypatch):
+    monkeypatch.setattr(posting, "PAUSE_S", 0.001)
+    caplog.set_level(logging.DEBUG)
+    with receiver((503, {}, b""), moved(307, "/new")) as (url, got), urllib3.PoolManager() as pool:
+        with recording(endpoint=url) as recorder:
+            record(recorder, "a")
+        assert (len(got), caplog.records) == (3, [])
+        pool.request("POST", f"{url}/own")
+    assert "/own" in caplog.text
+
+
+def test_the_locks_of_a_request_are_not_recorded():
+    with receiver() as (url, got), recording(endpoint=url) as recorder:
+        instrument(recorder)
+        try:
+            record(recorder, "a")
+            recorder.flush()
+        finally:
+            uninstrument()
+    assert taken(got)[0] == "a"
+    assert not [request for request in got if b"urllib3" in request.body]
+
+
+FORKS = """
+import os, sys
+from spanproof.runtime import Recorder
+recorder = Recorder(endpoint=sys.argv[1], flush_every=3600)
+def send(name):
+    recorder.get_tracer("a").start_span(name).end()
+    assert recorder.force_flush()
+send("before")
+if not os.fork():
+    send("child")
+    sys.exit()
+os.wait()
+send("after")
+"""
+
+
+@pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
+def test_a_forked_child_has_a_connection_of_its_own():
+    with receiver(keeps_alive=True) as (url, got):
+        subprocess.run([sys.executable, "-c", FORKS, url], check=True, timeout=120)
+    assert taken(got) == ["before", "child", "after"]
+    assert got[0].port == got[2].port != got[1].port
 
 
 # -- connections
@@ -172,12 +225,17 @@ def pem(tmp_path_factory):
     return str(folder / "own.pem"), str(folder / "key.pem")
 
 
+def serve_tls(pem):
+    server = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=pem[0])
+    server.load_cert_chain(*pem)
+    return server
+
+
 @pytest.mark.extended
 @pytest.mark.parametrize("left_out", ["", "certificate", "client_certificate"])
 @pytest.mark.parametrize("by_variables", [False, True])
 def test_both_sides_show_their_certificates(pem, left_out, by_variables):
-    server = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=pem[0])
-    server.load_cert_chain(*pem)
+    server = serve_tls(pem)
     server.verify_mode = ssl.CERT_REQUIRED
     files = {"certificate": pem[0], "client_certificate": pem[0], "client_key": pem[1]}
     if left_out:
@@ -253,11 +311,12 @@ def test_one_span_that_is_too_large_is_dropped_alone(capsys):
     assert "a single span is larger than the receiver takes" in capsys.readouterr().err
 
 
-def test_a_413_is_heard_although_the_receiver_hangs_up(monkeypatch):
+@pytest.mark.parametrize("has_tls", [False, True])
+def test_a_413_is_heard_although_the_receiver_hangs_up(has_tls, pem, monkeypatch):
     monkeypatch.setattr(endpoint, "REQUEST_MAX", 2**30)  # more than sockets hold
     with (
-        receiver(reads_max=9 * 2**20) as (url, got),
-        recording(endpoint=url, compression="none") as recorder,
+        receiver(reads_max=9 * 2**20, tls=serve_tls(pem) if has_tls else None) as (url, got),
+        recording(endpoint=url, compression="none", certificate=pem[0]) as recorder,
     ):
         record(recorder, "a", "b", size=8 * 2**20)
     assert taken(got) == ["a", "b"]
@@ -297,9 +356,9 @@ def test_a_redirect_is_followed_with_the_spans_and_keys_stay_at_their_origin(sta
     [
         ([moved(303, "/see")], "HTTP Error 303: See Other"),
         ([(302, {}, b"")], "HTTP Error 302: Found"),
-        ([moved(307, "/again")] * 6, "it redirects more than 5 times"),
-        ([moved(307, "nothing:secret")], "it redirects to an address that is not HTTP"),
-        ([moved(307, "http://[secret")], "it redirects to an address that is not HTTP"),
+        ([moved(307, "/again")] * 6, "more than 5 redirects"),
+        ([moved(307, "nothing:secret")], "the server redirects to an invalid address"),
+        ([moved(307, "http://[secret")], "the server redirects to an invalid address"),
         (
             [moved(302, "/login"), (200, {"Content-Type": "text/html"}, b"<p>")],
             "it redirects to a web page, not to an OTLP receiver",
@@ -324,9 +383,29 @@ def test_spans_that_get_nowhere_are_dropped_and_no_key_is_shown(answers, why, ca
     assert capsys.readouterr().err == f"spanproof: 1 span not written; {url}: {why}\n"
 
 
-def test_no_redirect_leaves_https():
-    with pytest.raises(RefusedError, match="from HTTPS to HTTP"):
-        posting._moved(urlsplit("https://a.invalid/"), "http://a.invalid/")
+def test_no_redirect_leaves_https(pem, capsys):
+    with (
+        receiver() as (plain, there),
+        receiver(then=lambda _request: moved(307, plain), tls=serve_tls(pem)) as (url, _got),
+        recording(endpoint=url, certificate=pem[0]) as recorder,
+    ):
+        record(recorder, "a")
+    assert (there, recorder.dropped) == ([], 1)
+    assert "from https to http" in capsys.readouterr().err
+
+
+def test_no_client_certificate_follows_a_redirect(pem, monkeypatch):
+    monkeypatch.setenv("SSL_CERT_FILE", pem[0])
+    strict = serve_tls(pem)
+    strict.verify_mode = ssl.CERT_REQUIRED
+    files = {"client_certificate": pem[0], "client_key": pem[1]}
+    with (
+        receiver(tls=strict) as (other, there),
+        receiver(then=lambda _request: moved(307, other), tls=strict) as (url, here),
+        recording(endpoint=url, timeout=0.3, **files) as recorder,
+    ):
+        record(recorder, "a")
+    assert (here[0].names, there, recorder.dropped) == (["a"], [], 1)
 
 
 @pytest.mark.parametrize(

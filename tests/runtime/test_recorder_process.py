@@ -204,7 +204,7 @@ def test_recording_json_lines_loads_neither_numpy_nor_arrow(tmp_path: Path) -> N
         instrument(provider := recorder())
         with threading.Lock(), provider.get_tracer("a").start_span("open"):
             provider.dump()
-        assert not {"numpy", "pyarrow", "http.client"} & set(sys.modules)
+        assert not {"numpy", "pyarrow", "http.client", "urllib3"} & set(sys.modules)
     """
     finished(start(program, tmp_path / "a.jsonl"))
     assert names(spanproof.read(tmp_path / "a.jsonl"), ended=True)["lock_release"] == 1

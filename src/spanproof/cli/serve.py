@@ -90,7 +90,6 @@ def _serve(args: argparse.Namespace) -> int:
     from spanproof.errors import UsageError
     from spanproof.serve.printing import Printer
     from spanproof.serve.server import Server
-    from spanproof.serve.webhook import Webhook
 
     options.report_config(args)
     chosen = serve_options.read_server_options(args, Path(args.data or serve_options.DIRECTORY))
@@ -104,7 +103,11 @@ def _serve(args: argparse.Namespace) -> int:
 
     with ExitStack() as stack:
         stack.callback(printer.close)
-        if webhook := Webhook(url, warn) if url else None:
+        webhook = None
+        if url:
+            from spanproof.serve.webhook import Webhook  # it loads urllib3
+
+            webhook = Webhook(url, warn)
             stack.callback(webhook.close)
         signals = _collect_signals(stack)
         announce, announce_change = _make_announcers(printer, webhook, args.webhook_states)

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import re
+from base64 import b64encode
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final, Self
+from urllib.parse import unquote_to_bytes
 
 BACKENDS: Final = ("jaeger", "tempo", "zipkin", "clickhouse")
 TIMEOUT_S: Final = 30.0
@@ -77,6 +79,13 @@ def hide_logins(message: str, arguments: Iterable[str]) -> str:
         if query := re.search(r"(?i)https?:.*?(\?\w+=\S+)", argument):
             message = message.replace(query[1], "?…")
     return message
+
+
+def encode_login(login: str) -> str:
+    """The Authorization header for a URL's "user:password" (RFC 7617)."""
+    user, _, password = login.partition(":")
+    pair = unquote_to_bytes(f"{user}:{password}".encode(errors="replace"))
+    return f"Basic {b64encode(pair).decode()}"
 
 
 def parse_remote(text: str) -> Remote | None:

@@ -8,16 +8,15 @@ from __future__ import annotations
 import html
 import threading
 from collections.abc import Callable, Sequence
-from http.client import HTTPException
+from functools import partial
 from queue import Queue
 from typing import TYPE_CHECKING, Final
-from urllib.error import HTTPError
 from urllib.parse import urlsplit
-from urllib.request import HTTPRedirectHandler, Request, build_opener
 
 import msgspec
 
 from spanproof.errors import UsageError
+from spanproof.guards.transport import Cause, Request, RequestError, Transport, repeat
 from spanproof.serve.announcing import to_json
 
 if TYPE_CHECKING:
@@ -25,11 +24,7 @@ if TYPE_CHECKING:
 
 WAITING_MAX: Final = 1000
 _TIMEOUT_S: Final = 10
-
-
-class _NoRedirects(HTTPRedirectHandler):
-    def redirect_request(self, *_arguments: object, **_options: object) -> None:
-        return None
+_HEADERS: Final = {"Content-Type": "application/json"}
 
 
 class Webhook:
@@ -42,7 +37,7 @@ class Webhook:
             raise UsageError("the webhook must be an http or https URL without a user name")
         self._url, self._notify, self._pauses = url, notify, pauses
         self._waiting: Queue[tuple[str, StoredFinding] | None] = Queue()
-        self._closing = threading.Event()
+        self._transport, self._closing = Transport(), threading.Event()
         self._thread = threading.Thread(target=self._deliver_all, name="webhook", daemon=True)
         self._thread.start()
 
@@ -66,28 +61,21 @@ class Webhook:
             # https://api.slack.com/reference/surfaces/formatting#escaping
             text = html.escape(line, quote=False)
             body = msgspec.json.encode({"text": text, "finding": to_json(finding)})
-            if failure := self._deliver(body):
-                self._notify(f"the webhook did not get {finding.code}: {failure}")
-
-    def _deliver(self, body: bytes) -> str | None:
-        """Why it failed, if it did."""
-        request = Request(self._url, body, {"Content-Type": "application/json"})  # noqa: S310 - http(s)
-        pauses = list(self._pauses)
-        while True:
+            request = Request(self._url, body, _HEADERS, {}, _TIMEOUT_S, lambda _response: b"")
             try:
-                build_opener(_NoRedirects).open(request, timeout=_TIMEOUT_S).close()
-            except HTTPError as error:
-                error.close()
-                failure = f"it answered with status {error.code}"
-                if error.code < 500 and error.code != 429:
-                    return failure
-            except (OSError, HTTPException, UnicodeError) as error:
-                cause = getattr(error, "reason", error)
-                failure = getattr(cause, "strerror", None) or type(cause).__name__
-            else:
-                return None
-            if not pauses or self._closing.wait(pauses.pop(0)):
-                return failure
+                repeat(partial(self._post, request), self._pauses, self._wait)
+            except RequestError as error:
+                self._notify(f"the webhook did not get {finding.code}: {error}")
+        self._transport.close()
+
+    def _post(self, request: Request) -> None:
+        status = self._transport.send(request).status
+        if not 200 <= status < 300:
+            cause = Cause.BUSY if status >= 500 or status == 429 else Cause.INVALID
+            raise RequestError(cause, f"it answered with status {status}")
+
+    def _wait(self, error: RequestError, seconds: float) -> bool:
+        return error.cause is not Cause.INVALID and not self._closing.wait(seconds)
 
 
 def _is_valid(url: str) -> bool:

@@ -20,7 +20,8 @@ from spanproof.formats.incomplete import IncompleteError
 from spanproof.formats.moments import DAY_NS
 from spanproof.formats.readers import read_bytes
 from spanproof.formats.reading import Reading
-from spanproof.guards.http import CONNECTIONS, Answer, Client
+from spanproof.guards.http import Client
+from spanproof.guards.transport import CONNECTIONS, Answer
 from spanproof.sources.limits import Limits
 from spanproof.table import Table
 from spanproof.table.hashes import id_words

@@ -22,7 +22,8 @@ from spanproof.findings.printable import printable
 from spanproof.formats.filter import Condition
 from spanproof.formats.moments import DAY_NS
 from spanproof.formats.reading import Reading
-from spanproof.guards.http import Answer, Client
+from spanproof.guards.http import Client
+from spanproof.guards.transport import Answer
 from spanproof.sources.backend import Backend, Page, Search, Window
 from spanproof.sources.limits import Limits
 

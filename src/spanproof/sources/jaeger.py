@@ -22,7 +22,7 @@ import msgspec
 
 from spanproof.findings.durations import moment
 from spanproof.formats.reading import Reading
-from spanproof.guards.http import Answer
+from spanproof.guards.transport import Answer
 from spanproof.sources.backend import (
     Backend,
     OutdatedSearchError,

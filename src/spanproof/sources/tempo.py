@@ -22,7 +22,7 @@ import msgspec
 
 from spanproof.formats.moments import DAY_NS
 from spanproof.formats.reading import Reading
-from spanproof.guards.http import Answer
+from spanproof.guards.transport import Answer
 from spanproof.sources.backend import Backend, Page, Search, Window, fetch_each, is_missing
 from spanproof.sources.limits import Limits
 

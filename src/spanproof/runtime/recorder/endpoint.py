@@ -24,13 +24,14 @@ from spanproof.errors import TraceError
 from spanproof.formats.otlp.json_writer import write_json
 from spanproof.formats.otlp.protobuf_writer import encode
 from spanproof.formats.otlp.start_records_writer import encode_starts, starts_as_json
+from spanproof.guards.transport import Answer, Transport
 from spanproof.runtime.recorder.columns import table_of
-from spanproof.runtime.recorder.connection import Answer, Connection
 from spanproof.runtime.recorder.operations import Recorded
-from spanproof.runtime.recorder.posting import Poster
+from spanproof.runtime.recorder.posting import MOVED, Poster, describe_status
 from spanproof.runtime.recorder.settings import Route
 from spanproof.runtime.recorder.sinks import RefusedError, TooLargeError
 from spanproof.runtime.recorder.spans import Span
+from spanproof.runtime.recording import here
 from spanproof.table import Table
 from spanproof.table.values import fields
 from spanproof.version import VERSION
@@ -41,6 +42,7 @@ REQUEST_MAX: Final = 4 * 2**20
 REMEMBERED_MIN: Final = 2**16
 """A 413 lowers that size for later requests too, but not below this."""
 
+_AGENT: Final = f"spanproof/{VERSION} Python/{python_version()}"
 _OF_THE_BODY: Final = ("content-encoding", "content-length", "content-type", "transfer-encoding")
 
 
@@ -51,13 +53,13 @@ class Endpoint:
     is_prompt = False
 
     def __init__(self, traces: Route, logs: Route | None) -> None:
-        self.connection = Connection()
-        self._traces = _Requests(traces, self.connection)
-        self._logs = _Requests(logs, self.connection) if logs else None
+        self._transport = Transport(MOVED)
+        self._traces = _Requests(traces, self._transport)
+        self._logs = _Requests(logs, self._transport) if logs else None
 
     def close(self) -> None:
         """Give up the socket."""
-        self.connection.close()
+        self._transport.close()
 
     def write(self, resource: dict[str, Any], spans: Sequence[Recorded]) -> int:
         ended = table_of(resource, spans)
@@ -80,14 +82,11 @@ class Endpoint:
 class _Requests:
     """Those of one signal, and what their receiver is known to take."""
 
-    def __init__(self, route: Route, connection: Connection) -> None:
-        agent = f"spanproof/{VERSION} Python/{python_version()}"
-        headers = {"user-agent": agent, **route.headers}
-        self.route = replace(
-            route, headers={name: v for name, v in headers.items() if name not in _OF_THE_BODY}
-        )
+    def __init__(self, route: Route, transport: Transport) -> None:
+        headers = {name: v for name, v in route.headers.items() if name not in _OF_THE_BODY}
+        self.route = replace(route, headers=headers)
         self._bytes_max, self._gzip = REQUEST_MAX, route.gzip
-        self._poster = Poster(self.route, connection)
+        self._poster = Poster(self.route, transport)
 
     def send(self, message: bytes, n_spans: int) -> bytes:
         """The receiver's answer. Raises OSError where it did not take the request."""
@@ -103,17 +102,21 @@ class _Requests:
                 self._bytes_max = max(size // 2, REMEMBERED_MIN)
             raise TooLargeError(size, size)
         if not HTTPStatus.OK <= answer.status < HTTPStatus.MULTIPLE_CHOICES:
-            raise RefusedError(answer.meaning)
+            raise RefusedError(describe_status(answer))
         return answer.body
 
     def _post(self, message: bytes, *, packed: bool) -> Answer:
-        about = {"content-type": f"application/{'json' if self.route.json else 'x-protobuf'}"}
+        kind = "json" if self.route.json else "x-protobuf"
+        headers = {"User-Agent": _AGENT, "Content-Type": f"application/{kind}"}
         if packed:
-            message, about["content-encoding"] = gzip.compress(message, 1, mtime=0), "gzip"
-        token = attach(set_value("suppress_instrumentation", True))  # it would have no end
+            message, headers["Content-Encoding"] = gzip.compress(message, 1, mtime=0), "gzip"
+        # Spans of the request, or of urllib3's locks, would cause requests without end.
+        token = attach(set_value("suppress_instrumentation", True))
+        was_writing, here.writing = here.writing, True
         try:
-            return self._poster.post(message, about)
+            return self._poster.post(message, headers)
         finally:
+            here.writing = was_writing
             detach(token)
 
 

@@ -14,7 +14,6 @@ from __future__ import annotations
 import os
 import re
 import sys
-from base64 import b64encode
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -112,6 +111,7 @@ def route_of(
     `certificates`: the arguments `certificate`, `client_certificate` and `client_key`. Raises
     UsageError where an argument is wrong.
     """
+    from spanproof.guards.urls import encode_login
 
     def variable(option: str, parse: Callable[[str], T]) -> T | None:
         return _read(environment, parse, *_names(signal, option))
@@ -128,9 +128,11 @@ def route_of(
         )
         return None
     packing = variable("COMPRESSION", _compression) if compression is None else compression
+    login, _, host = url.netloc.rpartition("@")
+    of_url = {"authorization": encode_login(login)} if login else {}
     return Route(
-        url._replace(netloc=url.netloc.rpartition("@")[2]),
-        login_of(url) | (variable("HEADERS", _headers) or {}) | _checked(headers or {}),
+        url._replace(netloc=host),
+        of_url | (variable("HEADERS", _headers) or {}) | _checked(headers or {}),
         (variable("TIMEOUT", _seconds) or TIMEOUT_S) if timeout_s is None else timeout_s,
         gzip=packing is None or _compression(packing) == "gzip",
         json=protocol == "http/json",
@@ -222,14 +224,6 @@ def _below(signal: str, endpoint: str) -> SplitResult:
     url = address(endpoint.strip())
     base = url._replace(path=url.path.rstrip("/").removesuffix("/v1/traces"))
     return _appended(signal, base.geturl())
-
-
-def login_of(url: SplitResult) -> dict[str, str]:
-    """The header for a user and a password in the address (RFC 7617)."""
-    if url.username is None:
-        return {}
-    pair = unquote_to_bytes(f"{url.username}:{url.password or ''}")
-    return {"authorization": f"Basic {b64encode(pair).decode()}"}
 
 
 def _trusting(path: File) -> SSLContext:
