@@ -7,7 +7,7 @@ import sys
 
 import grpc
 import pytest
-from tests.support.doors import make_body, open_doors, read_to_end
+from tests.support.doors import head, make_body, open_doors, read_answer, read_to_end
 from tests.support.paths import ROOT
 
 from spanproof.errors import UsageError
@@ -101,14 +101,34 @@ def test_a_foreign_origin_is_refused(doors, origin):
 def test_an_allowed_origin_needs_the_token_except_for_its_preflight():
     with open_doors(Access(token="secret", allowed_origins=[FRIEND])) as doors:
         asked = "authorization,content-type"
+        preflight = {
+            "Access_Control_Request_Method": "POST",
+            "Access_Control_Request_Headers": asked,
+        }
         answers = [
-            doors.ask("OPTIONS", "/v1/traces", Origin=FRIEND, Access_Control_Request_Headers=asked),
+            doors.ask("OPTIONS", "/v1/traces", Origin=FRIEND, **preflight),
             doors.post(BODY, Origin=FRIEND),
             doors.post(BODY, Origin=FRIEND, Authorization="Bearer secret"),
         ]
     assert [answer.status for answer in answers] == [200, 401, 200]
     assert {answer.getheader("access-control-allow-origin") for answer in answers} == {FRIEND}
     assert answers[0].getheader("access-control-allow-headers") == asked
+    assert answers[1].getheader("access-control-expose-headers") == "Retry-After"
+    assert all("Origin" in answer.getheader("vary") for answer in answers)
+
+
+def test_a_foreign_preflight_of_an_export_is_reported():
+    with open_doors(Access(allowed_origins=[FRIEND])) as doors:
+        asked = {"Origin": f"http://{FOREIGN}", "Access_Control_Request_Method": "POST"}
+        assert doors.ask("OPTIONS", "/v1/traces", **asked).status == 403
+        assert ["--allow-origin" in line for line in doors.lines] == [True]
+
+
+@pytest.mark.parametrize(("second", "status"), [("Accept: */*", 200), ("Origin: null", 403)])
+def test_a_guard_judges_all_of_a_repeated_header(doors, second, status):
+    with doors.connect() as connection:
+        connection.sendall(head(len(BODY), f"Origin: {FRIEND}", second) + BODY)
+        assert read_answer(connection).status == status
 
 
 def test_a_token_is_needed_for_everything_but_the_probes():

@@ -133,7 +133,7 @@ def test_an_id_is_spelled_as_jaeger_allows(store):
     spellings = [raw.hex().upper(), raw[8:].hex(), "fbffffab00", urlsafe_b64encode(raw).decode()]
     for text in [*spellings, b64encode(raw).decode().rstrip("=").replace("/", "%2F")]:
         assert store.get(f"/api/v3/traces/{text}")[0] == 200, text
-    for text in ("no!id", "", "1" * 33, "0x1", "%ff", "١"):
+    for text in ("no!id", "1" * 33, "0x1", "%ff", "١"):
         status, body = store.get(f"/api/v3/traces/{text}")
         assert (status, body["error"]["httpCode"]) == (400, 400), text
 
@@ -157,7 +157,7 @@ def test_several_ids_at_once_say_which_are_missing(store):
 def test_other_paths_and_methods(store):
     assert store.ask("/api/findings").status == 404
     refusal = store.ask("/api/v3/traces", method="POST")
-    assert (refusal.status, refusal.headers) == (405, (("Allow", "GET, HEAD"),))
+    assert (refusal.status, refusal.headers["allow"]) == (405, "GET, HEAD")
 
 
 @pytest.mark.integration

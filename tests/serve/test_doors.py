@@ -12,6 +12,7 @@ from google.rpc.status_pb2 import Status
 from tests.support.doors import (
     PATIENCE,
     REQUESTS,
+    answer_everywhere,
     as_json,
     echo,
     head,
@@ -310,12 +311,12 @@ def test_slow_queries_stall_neither_exports_nor_probes_nor_the_page(monkeypatch,
     entered, released = threading.Semaphore(0), threading.Event()
 
     def site(request):
-        if request.path == "/slow":
+        if request["path"] == "/slow":
             entered.release()
             assert released.wait(PATIENCE)
         return echo(request)
 
-    with open_doors(site=site) as doors:
+    with open_doors(routes=answer_everywhere(site)) as doors:
         slow = [threads.submit(doors.ask, "GET", "/slow") for _ in range(4)]
         assert all(entered.acquire(timeout=PATIENCE) for _ in slow)
         paths = "/readyz", "/", "/static/main.js", "/api/status", "/api/view/findings", "/other"
@@ -327,12 +328,12 @@ def test_slow_queries_stall_neither_exports_nor_probes_nor_the_page(monkeypatch,
 
 def test_the_site_gets_the_raw_path_and_the_parsed_query(doors):
     answer = doors.ask("GET", "/a%2Fb?x=1&x=%C3%BC+2&y=")
-    assert answer.body.decode() == '["GET","/a%2Fb",{"x":["1","ü 2"],"y":[""]}]'
-    assert doors.ask("HEAD", "/").getheader("content-length") == str(len('["GET","/",{}]'))
+    assert answer.body.decode() == '["GET","/a%2Fb",[["x","1"],["x","ü 2"],["y",""]]]'
+    assert doors.ask("HEAD", "/").getheader("content-length") == str(len('["HEAD","/",[]]'))
 
 
 def test_an_exception_in_the_site_is_a_500():
-    with open_doors(site=lambda _: {}["a secret"]) as doors:
+    with open_doors(routes=answer_everywhere(lambda _: {}["a secret"])) as doors:
         answer = doors.ask("GET", "/")
         assert (answer.status, answer.getheader("x-content-type-options")) == (500, "nosniff")
         assert b"secret" not in answer.body

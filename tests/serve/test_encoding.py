@@ -2,41 +2,49 @@
 
 import gzip
 
-import pyarrow as pa
 import pytest
-from tests.support.doors import open_doors
+from starlette.responses import Response
+from tests.support.doors import list_own_routes, open_doors
+from tests.support.sites import Site
 
-from spanproof.serve.encoding import encode_response
-from spanproof.serve.web import Response
-
-SMALL, LARGE = 2_000, 1 << 20
+from spanproof.serve.api.openapi import add_openapi
+from spanproof.serve.routing import Answer, Route
 
 
 @pytest.mark.parametrize(
     ("accepted", "size", "coding"),
     [
-        ("gzip, deflate, br, zstd", SMALL, "gzip"),
-        ("gzip, deflate, br, zstd", LARGE, "zstd"),
-        ("zstd;q=0, GZIP ; q=0.01", LARGE, "gzip"),
-        ("*", LARGE, "gzip"),
-        ("*, gzip; q=0.000", SMALL, None),
-        ("br, identity", SMALL, None),
-        ("", SMALL, None),
-        ("gzip", 100, None),
+        ("gzip, deflate, br, zstd", 1000, "gzip"),
+        ("gzip, deflate, br, zstd", 1 << 20, "gzip"),
+        ("gzip", 999, None),
+        ("zstd;q=0, gzip ; q=0.01", 1000, "gzip"),
+        ("gzip;q=0, br;q=0.5", 1000, None),
+        ("*, gzip; q=0.000", 1000, None),
+        ("br, identity", 1000, None),
+        ("", 1000, None),
     ],
 )
 def test_the_coding_is_one_that_the_client_allows(accepted, size, coding):
-    plain = Response(200, "application/json", b"1" * size)
-    answer = encode_response(plain, {"accept-encoding": accepted})
-    headers = dict(answer.headers)
-    assert (headers.get("content-encoding"), "vary" in headers) == (coding, size >= SMALL)
-    body = pa.decompress(answer.body, size, coding, asbytes=True) if coding else answer.body
-    assert body == plain.body
+    site = Site([Route("/", lambda _request: Response(b"1" * size), "", Answer("", None))])
+    answer = site.ask("GET", "/", accept_encoding=accepted)
+    assert answer.headers.get("content-encoding") == coding
+    assert (gzip.decompress(answer.body) if coding else answer.body) == b"1" * size
+    assert not coding or answer.headers["vary"] == "Accept-Encoding"
+
+
+def test_compression_leaves_no_mark_on_a_later_answer():
+    site = Site(add_openapi(list_own_routes()))
+    packed = site.ask("GET", "/api/openapi.json", accept_encoding="gzip")
+    plain = site.ask("GET", "/api/openapi.json")
+    assert (plain.body, plain.headers.get("content-encoding")) == (
+        gzip.decompress(packed.body),
+        None,
+    )
 
 
 @pytest.mark.integration
 def test_a_file_of_the_page_is_sent_only_if_the_client_lacks_it():
-    with open_doors(site=None) as doors:
+    with open_doors(routes=list_own_routes()) as doors:
         plain = doors.ask("GET", "/static/style.css")
         packed = doors.ask("GET", "/static/style.css", Accept_Encoding="gzip")
         assert gzip.decompress(packed.body) == plain.body

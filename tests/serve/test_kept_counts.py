@@ -8,16 +8,15 @@ from urllib.parse import parse_qs
 import pytest
 from tests.support.queries import NOW, id_of
 from tests.support.services import SERVER, InProcess, ask, batch, make, make_odd_traffic, open_route
+from tests.support.sites import Site
 from tests.support.stored import SECOND, make_store, receiving
 
 from spanproof.formats.store.reader import StoreReader
 from spanproof.page.documents.findings import Location
 from spanproof.serve.query.index import SpanIndex
-from spanproof.serve.routing import Site
 from spanproof.serve.views.endpoints.route import EndpointRoutes
 from spanproof.serve.views.services import kept, operations, survey
 from spanproof.serve.views.services.route import ServicesRoute
-from spanproof.serve.web import Request
 from spanproof.serve.why.task import Task
 
 pytestmark = pytest.mark.integration
@@ -38,8 +37,8 @@ def open_site(directory):
 
     def answer(period):
         queries = {"services": period, "endpoint": f"{period}&service=a&operation=x+y"}
-        requests = (Request("GET", f"/api/view/{v}", parse_qs(q)) for v, q in queries.items())
-        return [(one.status, one.body) for one in map(site.answer, requests)]
+        answers = (site.ask("GET", f"/api/view/{v}", parse_qs(q)) for v, q in queries.items())
+        return [(one.status, one.body) for one in answers]
 
     return opened[2], answer
 

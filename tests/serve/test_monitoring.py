@@ -8,6 +8,7 @@ import shutil
 from dataclasses import replace
 
 import pytest
+from tests.support.sites import Site
 from tests.support.stores import make_requests, open_writer
 
 from spanproof.errors import UsageError
@@ -16,11 +17,9 @@ from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.writer import StoreUnavailableError
 from spanproof.serve.judge.process import JudgeStatus
 from spanproof.serve.monitoring import Monitor
-from spanproof.serve.routing import Site
 from spanproof.serve.site import StateRoutes
 from spanproof.serve.status import Received
 from spanproof.serve.views.clearing import list_clearing_routes
-from spanproof.serve.web import Request
 from spanproof.serve.workers import Workers
 
 SECOND = 10**9
@@ -76,7 +75,7 @@ def test_damage_is_printed_once_counted_and_leaves_no_backlog(tmp_path, monkeypa
         assert len(list(StoreReader(tmp_path).records())) == 3
         assert len(lines) == 1
     site = make_site(monitor, replace(JUDGE, position=last.position))
-    text = site.answer(Request("GET", "/metrics")).body.decode()
+    text = site.ask("GET", "/metrics").body.decode()
     assert "spanproof_store_damage 1\n" in text
     assert "spanproof_spans_waiting 0\n" in text
     assert len(lines) == 1
@@ -114,10 +113,8 @@ def test_findings_that_were_set_aside_are_a_failure_of_that_part(tmp_path):
     with open_writer(tmp_path) as writer:
         writer.store(*REQUESTS)
     site = make_site(Monitor(tmp_path, print), replace(JUDGE, findings_problem="set aside"), list)
-    assert json.loads(site.answer(Request("GET", "/api/status")).body)["failures"] == {
-        "findings": "set aside"
-    }
-    assert b'spanproof_faults{state="open"} 0' in site.answer(Request("GET", "/metrics")).body
+    assert json.loads(site.ask("GET", "/api/status").body)["failures"] == {"findings": "set aside"}
+    assert b'spanproof_faults{state="open"} 0' in site.ask("GET", "/metrics").body
 
 
 @pytest.mark.integration
@@ -142,7 +139,7 @@ def test_each_part_fails_alone(tmp_path, monkeypatch, broken):
     if broken == "store":
         shutil.rmtree(tmp_path / "store")
     status, metrics, ready = (
-        site.answer(Request("GET", path)) for path in ("/api/status", "/metrics", "/readyz")
+        site.ask("GET", path) for path in ("/api/status", "/metrics", "/readyz")
     )
     assert (status.status, metrics.status) == (200, 200)
     assert ready.status == (503 if broken == "store" else 200)
@@ -157,7 +154,7 @@ def test_each_part_fails_alone(tmp_path, monkeypatch, broken):
 
 def test_clearing_answers_with_what_is_shown(tmp_path):
     def clear(**query):
-        return site.answer(Request("POST", "/api/clear", query))
+        return site.ask("POST", "/api/clear", query)
 
     def describe(mode):
         stored = json.loads(clear(mode=[mode]).body)["stored"]

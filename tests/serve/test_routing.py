@@ -7,6 +7,7 @@ from dataclasses import replace
 import msgspec
 import pytest
 from tests.support.doors import HOME, open_doors
+from tests.support.sites import Site
 
 from spanproof.errors import LimitError, TraceError, UsageError
 from spanproof.formats.store.retention import Retention
@@ -14,9 +15,9 @@ from spanproof.serve.access import Access, parse_address
 from spanproof.serve.api.openapi import describe_api
 from spanproof.serve.api.schemas import TEXT, list_of
 from spanproof.serve.protocol import Limits
-from spanproof.serve.routing import Answer, Parameter, Route, Site
+from spanproof.serve.routing import Answer, Parameter, Route
 from spanproof.serve.server import Server, ServerOptions
-from spanproof.serve.web import Request, json_response
+from spanproof.serve.web import json_response
 
 FRIEND = "http://localhost:3000"
 FORMS = ("application/x-www-form-urlencoded", "multipart/form-data; boundary=x", "text/plain")
@@ -27,7 +28,7 @@ class Note(msgspec.Struct):
 
 
 def echo_parts(request):
-    return json_response([request.method, dict(request.parts)])
+    return json_response([request.method, request.path_params])
 
 
 NOTE = Route(
@@ -55,7 +56,7 @@ def routes(tmp_path_factory):
         judging=None,
     )
     with Server(options, print, print) as server:
-        return server.site.routes
+        return server.routes
 
 
 @pytest.mark.integration
@@ -63,13 +64,13 @@ def test_every_route_that_writes_is_guarded(routes):
     calls = []
 
     def record(request):
-        calls.append(request.path)
+        calls.append(request["path"])
         return json_response({})
 
     posts = [replace(each, handler=record) for each in (*routes, WRITE) if each.method == "POST"]
     assert "/api/import" in [each.path for each in posts]
     access = Access(token="secret", allowed_origins=[FRIEND])
-    with open_doors(access, Site(posts)) as doors:
+    with open_doors(access, posts) as doors:
         for route in posts:
             path = re.sub(r"\{\w+\}", "1", route.path)
             right = {"Content_Type": route.media_types[0], "Authorization": "Bearer secret"}
@@ -98,10 +99,11 @@ def test_every_route_that_writes_is_guarded(routes):
 
 @pytest.mark.integration
 def test_the_document_has_every_route_but_the_files_of_the_page(routes):
-    document = json.loads(Site(routes).answer(Request("GET", "/api/openapi.json")).body)
+    document = json.loads(Site(routes).ask("GET", "/api/openapi.json").body)
     described = {(path, method) for path, own in document["paths"].items() for method in own}
-    served = {(each.path, each.method.lower()) for each in routes}
+    served = {(each.openapi_path, each.method.lower()) for each in routes}
     pages = ("/", "/files/{id}")
+    assert len(served) == len(routes)
     assert all(path in pages or path.startswith("/static/") for path, _ in served - described)
     names = set(re.findall(r'"#/components/schemas/(.*?)"', json.dumps(document)))
     assert {"ViewHits", "Status"} < names <= set(document["components"]["schemas"])
@@ -120,24 +122,36 @@ def test_a_type_within_a_schema_becomes_a_component():
 def test_a_path_gives_its_parts_and_names_its_methods():
     site = Site([NOTE, WRITE])
     for method in ("GET", "POST"):
-        answer = site.answer(Request(method, "/api/logs/a%2Fb/note"))
+        answer = site.ask(method, "/api/logs/a%2Fb/note")
         assert json.loads(answer.body) == [method, {"id": "a/b"}]
-    assert site.answer(Request("GET", "/api/logs/a/b/note")).status == 404
-    refusal = site.answer(Request("PUT", "/api/logs/a/note"))
-    assert (refusal.status, refusal.headers) == (405, (("Allow", "GET, HEAD, POST"),))
-    with pytest.raises(ValueError, match="two routes answer GET"):
-        Site([NOTE, replace(NOTE, summary="Another")])
+    assert site.ask("GET", "/api/logs/a/b/note").status == 404
+    refusal = site.ask("PUT", "/api/logs/a/note")
+    assert (refusal.status, refusal.headers["allow"]) == (405, "GET, HEAD, POST")
+    assert site.ask("GET", "/api/logs/a/note/").status == 404  # and no redirect
 
 
-@pytest.mark.parametrize(
-    ("rule", "statuses"),
-    [("refused", [400, 400]), ("refused_unless_empty", [400, 200]), ("ignored", [200, 200])],
-)
-def test_unknown_parameters(rule, statuses):
-    site = Site([replace(NOTE, unknown_parameters=rule)])
-    queries = [{"text": ["a"]}, {"id": ["1"]}, {"txet": [""]}]
-    answers = [site.answer(Request("GET", "/api/logs/1/note", query)) for query in queries]
-    assert [each.status for each in answers] == [200, *statuses]
+@pytest.mark.parametrize(("ignores", "status"), [(False, 400), (True, 200)])
+def test_unknown_parameters(ignores, status):
+    site = Site([replace(NOTE, ignores_unknown=ignores)])
+    queries = [{"text": "a"}, {"id": "1"}, {"txet": ""}]
+    answers = [site.ask("GET", "/api/logs/1/note", query) for query in queries]
+    assert [each.status for each in answers] == [200, status, status]
+
+
+@pytest.mark.parametrize(("names", "known"), [((), "none"), (("q", "text"), "q, text")])
+def test_the_refusal_of_a_parameter_names_the_known_ones(names, known):
+    route = replace(NOTE, path="/note", parameters=[Parameter(name, TEXT) for name in names])
+    error = json.loads(Site([route]).ask("GET", "/note", {"txet": "a"}).body)["error"]
+    assert error["message"] == f'the parameter "txet" is not supported; this path takes {known}'
+
+
+@pytest.mark.integration
+def test_only_the_page_and_jaegers_api_ignore_unknown_parameters(routes):
+    lenient = re.compile(r"/$|/(static|files)/|/api/(v3|traces|services|operations|dependencies)")
+    site = Site([replace(route, handler=echo_parts) for route in routes])
+    for route in routes:
+        answer = site.ask(route.method, re.sub(r"\{.*?\}", "1", route.path), {"txet": "a"})
+        assert answer.status == (200 if lenient.match(route.path) else 400), route.path
 
 
 @pytest.mark.parametrize(
@@ -155,5 +169,5 @@ def test_an_exception_becomes_an_error_with_its_cause(error, path, status):
         raise error
 
     site = Site([replace(NOTE, handler=fail), Route("/plain", fail, "", NOTE.answer)])
-    answer = site.answer(Request("GET", path))
+    answer = site.ask("GET", path)
     assert (answer.status, b"the cause" in answer.body) == (status, True)

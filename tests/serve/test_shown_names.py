@@ -11,6 +11,7 @@ from tests.support.paths import OURS, ROOT
 from tests.support.queries import Traces, open_store, parse_json
 from tests.support.shared import shared
 from tests.support.shown_names import collect_names, quote, write_odd_names
+from tests.support.sites import Site
 
 from spanproof.drawing.names import service_name
 from spanproof.order.names import Names
@@ -18,7 +19,6 @@ from spanproof.recording import Recording
 from spanproof.serve.query.language import Query, parse_query
 from spanproof.serve.query.recorded import RecordingSource
 from spanproof.serve.query.spans import StoredSpans
-from spanproof.serve.routing import Site
 from spanproof.serve.views.search.route import SearchRoute
 
 pytestmark = pytest.mark.integration

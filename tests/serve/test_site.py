@@ -5,12 +5,11 @@ import re
 
 import msgspec
 import pytest
+from tests.support.sites import Site
 
 from spanproof.serve.faults.findings import Example, StoredFinding
-from spanproof.serve.routing import Site
 from spanproof.serve.site import StateRoutes, list_page_routes
 from spanproof.serve.status import Checking, Received, Status, Stored
-from spanproof.serve.web import Request
 
 HOSTILE = '"><script>alert(1)</script>\\\n{{ 7 * 7 }}'
 TRACE = "4bf92f3577b34da6a3ce929d0e0e4736"
@@ -35,7 +34,7 @@ change = msgspec.structs.replace
 def get(path, findings=(FINDING,), stored=STORED, checking=CHECKING, method="GET"):
     status = Status(Received({"traces": 100}, {"traces": 2}, {"too_large": 1}), stored, checking)
     state = StateRoutes(lambda: status, lambda: list(findings), None)
-    return Site([*state.list_routes(), *list_page_routes()]).answer(Request(method, path))
+    return Site([*state.list_routes(), *list_page_routes()]).ask(method, path)
 
 
 def read_samples(response):
@@ -51,7 +50,7 @@ def test_findings_have_exact_times_as_text():
 
 def test_the_page_names_only_files_that_are_served_and_no_other_file_is():
     named = re.findall(r'(?:href|src)="(?!data:)(.*?)"', get("/").body.decode())
-    types = {get(f"/{path}").content_type.partition(";")[0] for path in named}
+    types = {get(f"/{path}").headers["content-type"].partition(";")[0] for path in named}
     assert types == {"text/css", "text/javascript"}
     for path in ("frame.html", "../assets.py", "%2e%2e/assets.py", "kit", ""):
         assert get(f"/static/{path}").status == 404

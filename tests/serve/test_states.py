@@ -12,6 +12,7 @@ from tests.support.judged_store import (
     read_shop_requests,
 )
 from tests.support.signal_views import make_logs
+from tests.support.sites import Site
 from tests.support.web_requests import make_requests, visit
 
 import spanproof
@@ -21,8 +22,6 @@ from spanproof.formats.store.reader import StoreReader
 from spanproof.serve.faults.decisions import Decisions
 from spanproof.serve.faults.reading import StoredFaults
 from spanproof.serve.faults.routes import DecisionRoutes
-from spanproof.serve.routing import Site
-from spanproof.serve.web import Request
 
 pytestmark = pytest.mark.integration
 
@@ -45,7 +44,7 @@ def ask(store, path, method="GET", **query):
     changes = []
     faults, reader = StoredFaults(store.directory), StoreReader(store.directory)
     site = Site(DecisionRoutes(faults, reader, lambda one: changes.append(one.state)).list_routes())
-    answer = site.answer(Request(method, path, {name: [value] for name, value in query.items()}))
+    answer = site.ask(method, path, {name: [value] for name, value in query.items()})
     return answer.status, json.loads(answer.body), changes
 
 

@@ -4,19 +4,20 @@ import gzip
 import json
 import pkgutil
 from contextlib import closing
+from dataclasses import replace
 
 import pytest
 from tests.support.doors import ListStore, make_body, make_request, open_doors, spans_of
 from tests.support.paths import ROOT
 from tests.support.queries import count_contents, open_store
+from tests.support.sites import Site
 
 import spanproof
 from spanproof.serve.access import Access
 from spanproof.serve.protocol import Limits, Receiver
-from spanproof.serve.routing import Site
 from spanproof.serve.views.importing import conversion as import_conversion
 from spanproof.serve.views.importing.route import ImportRoute
-from spanproof.serve.web import FILE_TYPE, Request
+from spanproof.serve.web import FILE_TYPE
 from spanproof.serve.workers import Workers
 
 
@@ -28,9 +29,7 @@ class InProcess:
 def import_file(content, name="a.json", store=None, **limits):
     store = store or ListStore()
     route = ImportRoute(Receiver(store.append, Limits(**limits)), InProcess())
-    answer = Site(route.list_routes()).answer(
-        Request("POST", "/api/import", {"name": [name]}, content)
-    )
+    answer = Site(route.list_routes()).ask("POST", "/api/import", {"name": [name]}, content)
     return answer.status, json.loads(answer.body), store
 
 
@@ -146,18 +145,17 @@ def test_a_store_that_cannot_write_is_reported():
 @pytest.mark.extended
 def test_the_door_guards_an_import_and_a_child_converts_it():
     def answer(request):
-        assert doors.receiver.memory.used == len(request.body)
-        return Site(ImportRoute(doors.receiver, workers).list_routes()).answer(request)
+        assert doors.receiver.memory.used == len(request.state.body)
+        return ImportRoute(doors.receiver, workers).list_routes()[0].handler(request)
 
-    site = Site(ImportRoute(None, None).list_routes())
-    site.answer = answer
+    routes = [replace(ImportRoute(None, None).list_routes()[0], handler=answer)]
 
     def send(method="POST", padding=0, **headers):
         headers = {"Content_Type": FILE_TYPE, "Authorization": "Bearer secret"} | headers
         return doors.ask(method, "/api/import", make_body(padding=padding), **headers).status
 
     access = Access(token="secret")
-    with closing(Workers()) as workers, open_doors(access, site, max_request_bytes=1000) as doors:
+    with closing(Workers()) as workers, open_doors(access, routes, max_request_bytes=1000) as doors:
         assert send(Authorization="") == 401
         assert send(Origin="http://other.example") == send(Host="other.example") == 403
         assert (send("PUT"), send(padding=1000), send(Content_Type="text/plain")) == (405, 413, 415)

@@ -8,15 +8,14 @@ from urllib.parse import parse_qs
 
 import pytest
 from tests.support.queries import NOW, Store, join, make_span
+from tests.support.sites import Site
 
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.retention import Retention
 from spanproof.formats.store.writer import StoreWriter
 from spanproof.serve.query.index import SpanIndex
 from spanproof.serve.query.spans import StoredSpans
-from spanproof.serve.routing import Site
 from spanproof.serve.views.search import live
-from spanproof.serve.web import Request
 
 
 class Page:
@@ -38,7 +37,7 @@ class Page:
         return {}
 
     def ask(self, query):
-        answer = self.site.answer(Request("GET", "/api/view/requests", parse_qs(query)))
+        answer = self.site.ask("GET", "/api/view/requests", parse_qs(query))
         return answer.status, json.loads(answer.body)
 
     def poll(self, query=""):

@@ -7,18 +7,18 @@ from typing import NamedTuple
 from urllib.parse import parse_qs, urlencode
 
 import pytest
+from starlette.datastructures import QueryParams
 from tests.support import services
 from tests.support.queries import NOW, id_of, join, make_span, open_store
+from tests.support.sites import Site
 
 from spanproof.errors import UsageError
 from spanproof.findings.printable import printable
 from spanproof.serve.api.parameters import read_view_search
 from spanproof.serve.query import examples, selection
 from spanproof.serve.query.spans import StoredSpans
-from spanproof.serve.routing import Site
 from spanproof.serve.views.search import route as search
 from spanproof.serve.views.search import traces as search_traces
-from spanproof.serve.web import Request
 
 SERVICES = ("web", "web2", None, "line\nbreak")
 NAMES = ("get", "", "long\u202e" * 60, "back\\slash")
@@ -73,8 +73,8 @@ def text_attribute(key, value):
 
 def ask(store, query, clock=float):
     route = search.SearchRoute(StoredSpans(store.reader, store.index), Faults(), clock)
-    answer = Site(route.list_routes()).answer(
-        Request("GET", "/api/view/search", parse_qs(query, keep_blank_values=True))
+    answer = Site(route.list_routes()).ask(
+        "GET", "/api/view/search", parse_qs(query, keep_blank_values=True)
     )
     return answer.status, json.loads(answer.body)
 
@@ -286,7 +286,7 @@ def test_summaries_count_each_span_once_and_admit_a_limit(world, monkeypatch):
         query = {"trace": [id_of(n).hex() for n in numbers]}
         return json.loads(
             Site(search_traces.list_summary_routes(store.reader))
-            .answer(Request("GET", "/api/view/summaries", query))
+            .ask("GET", "/api/view/summaries", query)
             .body
         )
 
@@ -386,7 +386,7 @@ def test_requests_may_have_more_rows_together_than_one_may(store, monkeypatch):
 
 @pytest.mark.parametrize(("text", "ms"), [(" 1.5 S ", 1500), ("2 min 3 s", 123_000), ("0", 0)])
 def test_durations_are_read_as_people_type_them(text, ms):
-    (term,) = read_view_search({"max_duration": [text]}).query.terms
+    (term,) = read_view_search(QueryParams(max_duration=text)).query.terms
     assert term.number == ms * 10**6
 
 

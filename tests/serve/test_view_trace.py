@@ -3,14 +3,13 @@
 import msgspec
 import pytest
 from tests.support.queries import NOW, id_of, join, make_span, open_store
+from tests.support.sites import Site
 
 import spanproof
 from spanproof.errors import UsageError
 from spanproof.page.documents.trace import Traces
 from spanproof.serve.query.spans import StoredSpans
-from spanproof.serve.routing import Site
 from spanproof.serve.views import trace
-from spanproof.serve.web import Request
 from spanproof.serve.why.task import Task
 
 ID = id_of(1).hex()
@@ -26,7 +25,7 @@ def ask(tmp_path):
         def answer(path, find_marks=lambda _id: [], quiet=0):
             task = Task(directory=tmp_path, names=False, quiet=quiet)
             route = trace.TraceRoute(StoredSpans(store.reader, store.index), task, None, find_marks)
-            return Site(route.list_routes()).answer(Request("GET", f"/api/view/traces/{path}"))
+            return Site(route.list_routes()).ask("GET", f"/api/view/traces/{path}")
 
         yield answer
 

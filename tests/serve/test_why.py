@@ -2,11 +2,13 @@
 
 import json
 import random
-from urllib.parse import parse_qs, urlencode
+from urllib.parse import urlencode
 
 import pytest
+from starlette.datastructures import QueryParams
 from tests.support.queries import NOW, id_of, join, make_span
 from tests.support.server import running_server
+from tests.support.sites import Site
 from tests.support.stored import SECOND, list_requests, make_store, receiving
 from tests.support.stores import Request as Stored
 from tests.support.stores import make_request
@@ -18,8 +20,6 @@ from spanproof.formats.store.reader import StoreReader
 from spanproof.page.standalone import content_policy
 from spanproof.report.why.run import why
 from spanproof.serve.api.parameters import read_comparison
-from spanproof.serve.routing import Site
-from spanproof.serve.web import Request
 from spanproof.serve.why.comparing import compare_periods, describe_periods
 from spanproof.serve.why.excerpt import Excerpt
 from spanproof.serve.why.route import WhyRoute
@@ -133,8 +133,7 @@ def test_bad_parameters_are_refused(server, query, words):
 )
 def test_defaults_and_forms_of_times(query, minutes):
     start, middle, end = (NOW + n * MINUTE for n in minutes)
-    given = parse_qs(query, keep_blank_values=True)
-    assert read_comparison(given, NOW) == (((start, middle), (middle, end)), "json")
+    assert read_comparison(QueryParams(query), NOW) == (((start, middle), (middle, end)), "json")
 
 
 def test_periods_that_cut_through_requests_give_the_answer_of_the_whole_store(shop):
@@ -185,8 +184,8 @@ def test_traces_that_may_still_be_arriving_are_left_out(tmp_path):
 
 @pytest.mark.extended
 def test_the_view_has_the_suspect(shop, at):
-    request = Request("GET", "/api/view/why", {"at": [moment(at)], "window": ["1h"]})
-    answer = Site(WhyRoute(Task(directory=shop), Workers()).list_routes()).answer(request)
+    request = "GET", "/api/view/why", {"at": moment(at), "window": "1h"}
+    answer = Site(WhyRoute(Task(directory=shop), Workers()).list_routes()).ask(*request)
     assert json.loads(answer.body)["suspects"][0]["place"].startswith("catalogue")
 
 
@@ -267,12 +266,10 @@ def test_too_many_metrics_are_sampled_by_batch(shop, at):
 def test_a_comparison_is_stopped_at_its_limit_and_frees_its_place(shop):
     route = Site(WhyRoute(Task(directory=shop, seconds_max=0), Workers(1)).list_routes())
     for _ in range(2):
-        answer = route.answer(Request("GET", "/api/why"))
+        answer = route.ask("GET", "/api/why")
         assert (answer.status, b"stopped after 0 s" in answer.body) == (503, True)
 
 
 def test_a_busy_server_asks_for_a_retry(shop):
-    answer = Site(WhyRoute(Task(directory=shop), Workers(0)).list_routes()).answer(
-        Request("GET", "/api/why")
-    )
+    answer = Site(WhyRoute(Task(directory=shop), Workers(0)).list_routes()).ask("GET", "/api/why")
     assert (answer.status, "retry-after" in dict(answer.headers)) == (503, True)

@@ -6,7 +6,7 @@ import grpc
 import pytest
 from google.protobuf import json_format
 from google.rpc.status_pb2 import Status
-from tests.support.doors import PATIENCE, make_body, method_of, open_doors
+from tests.support.doors import PATIENCE, list_own_routes, make_body, method_of, open_doors
 
 from spanproof.serve.replies import JSON, NDJSON, PROTOBUF
 
@@ -17,7 +17,7 @@ BODY = make_body()
 
 @pytest.fixture
 def doors():
-    with open_doors(site=None) as opened:
+    with open_doors(routes=list_own_routes()) as opened:
         yield opened
 
 

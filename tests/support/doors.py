@@ -10,6 +10,7 @@ import socket
 import time
 from concurrent.futures import Future
 from contextlib import ExitStack, closing, contextmanager
+from dataclasses import replace
 
 import grpc
 from google.protobuf import json_format
@@ -22,7 +23,7 @@ from spanproof.serve.grpc import GrpcDoor
 from spanproof.serve.http import HttpDoor
 from spanproof.serve.protocol import Limits, Receiver
 from spanproof.serve.replies import PROTOBUF
-from spanproof.serve.routing import Site
+from spanproof.serve.routing import Answer, Route, build_router
 from spanproof.serve.site import StateRoutes, list_page_routes
 from spanproof.serve.web import json_response
 
@@ -99,16 +100,18 @@ class ListStore:
         return [span for request in self.requests() for span in spans_of(request)]
 
 
-class AnySite(Site):
-    """The page's and the server's own routes, but one function answers at every path."""
+def list_own_routes():
+    return [*list_page_routes(), *StateRoutes(None, None, None).list_routes()]
 
-    def __init__(self, answer=None):
-        super().__init__([*list_page_routes(), *StateRoutes(None, None, None).list_routes()])
-        self.answer = answer or self.answer
+
+def answer_everywhere(handler):
+    """The page's and the server's own routes, but one function answers a GET of any path."""
+    other = Route("/{rest:path}", handler, "", Answer("", None), ignores_unknown=True)
+    return [*(replace(route, handler=handler) for route in list_own_routes()), other]
 
 
 def echo(request):
-    return json_response([request.method, request.path, request.query])
+    return json_response([request.method, request["path"], request.query_params.multi_items()])
 
 
 class Doors:
@@ -152,9 +155,9 @@ def method_of(signal):
 
 
 @contextmanager
-def open_doors(access=None, site=echo, address=f"{HOME}:0", **limits):
+def open_doors(access=None, routes=None, address=f"{HOME}:0", **limits):
     store, lines, access = ListStore(), [], access or Access()
-    site = site if isinstance(site, Site) else AnySite(site)
+    site = build_router(routes or answer_everywhere(echo))
     doors = Doors(store, Receiver(store.append, Limits(**limits), lines.append), lines)
     with ExitStack() as stack:
         doors.http = HttpDoor(parse_address(address), doors.receiver, site, access)

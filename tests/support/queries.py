@@ -6,11 +6,11 @@ from base64 import b64encode
 from collections import Counter
 from contextlib import contextmanager
 from functools import cache
-from urllib.parse import parse_qs, urlencode
 
 from google.protobuf import json_format
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from tests.support.paths import ROOT
+from tests.support.sites import Site
 
 from spanproof.formats.otlp.outline import read_outline
 from spanproof.formats.store.reader import StoreReader
@@ -18,8 +18,6 @@ from spanproof.formats.store.retention import Retention
 from spanproof.formats.store.writer import StoreWriter
 from spanproof.serve.api.routes import QueryApi
 from spanproof.serve.query.index import SpanIndex
-from spanproof.serve.routing import Site
-from spanproof.serve.web import Request
 
 Traces = ExportTraceServiceRequest
 NOW = 1_800_000_000 * 10**9  # 2027-01-15T08:00:00Z
@@ -43,13 +41,12 @@ class Store:
             future.result(120)
 
     def ask(self, path, parameters=(), method="GET"):
-        query = parse_qs(urlencode(parameters, doseq=True), keep_blank_values=True)
-        return self.site.answer(Request(method, path, query))
+        return self.site.ask(method, path, parameters)
 
     def get(self, path, parameters=()):
         """The status and the parsed body."""
         answer = self.ask(path, parameters)
-        assert answer.content_type == "application/json"
+        assert answer.headers["content-type"] == "application/json"
         return answer.status, json.loads(answer.body)
 
     def trace(self, trace_id):

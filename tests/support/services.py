@@ -4,16 +4,15 @@ from urllib.parse import parse_qs
 
 import msgspec
 from tests.support.queries import NOW, id_of, join, make_span
+from tests.support.sites import Site
 from tests.support.stored import SECOND
 from tests.support.stores import Request as Stored
 
 from spanproof.formats.store.reader import StoreReader
 from spanproof.page.documents.services import Services
 from spanproof.serve.query.index import SpanIndex
-from spanproof.serve.routing import Site
 from spanproof.serve.views.services.route import ServicesRoute
 from spanproof.serve.views.services.summary import analyse_traces
-from spanproof.serve.web import Request
 from spanproof.serve.why.task import Task
 
 INTERNAL, SERVER, CLIENT, PRODUCER, CONSUMER = range(1, 6)
@@ -40,7 +39,7 @@ def open_route(directory, workers=None, locations=(), **limits):
 
 
 def request(route, path, query):
-    return Site(route.list_routes()).answer(Request("GET", path, parse_qs(query)))
+    return Site(route.list_routes()).ask("GET", path, parse_qs(query))
 
 
 def ask(route, query="", path="/api/view/services", document=Services):

@@ -6,14 +6,13 @@ from urllib.parse import parse_qs, urlencode
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 from tests.support.queries import NOW
+from tests.support.sites import Site
 
 from spanproof.serve.query.signals import SignalReader
-from spanproof.serve.routing import Site
 from spanproof.serve.views.logs import LogsRoute
 from spanproof.serve.views.metrics.route import MetricRoutes
 from spanproof.serve.views.search.traces import list_summary_routes
 from spanproof.serve.views.suggestions import SuggestionsRoute
-from spanproof.serve.web import Request
 
 SECOND = 10**9
 
@@ -26,7 +25,7 @@ def open_views(reader, clock=lambda: 0):
 
     def get(view, /, **parameters):
         query = parse_qs(urlencode(parameters, doseq=True), keep_blank_values=True)
-        return json.loads(site.answer(Request("GET", f"/api/view/{view}", query)).body)
+        return json.loads(site.ask("GET", f"/api/view/{view}", query).body)
 
     return get
 

@@ -157,9 +157,13 @@ class Access:
             or name in map(_host_name, self.allowed_hosts)
         )
 
+    def list_origins(self) -> list[str]:
+        """The allowed ones, as a browser sends them."""
+        return [_normalize_origin(origin) for origin in self.allowed_origins]
+
     def shares_with(self, origin: str) -> bool:
         """Whether the user has allowed pages of this origin."""
-        return origin.lower() in map(_normalize_origin, self.allowed_origins)
+        return origin.lower() in self.list_origins()
 
     def accepts_origin(self, origin: str, host: str) -> bool:
         """Whether the origin is allowed or is the server's own, perhaps behind a TLS proxy."""

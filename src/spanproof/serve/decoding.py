@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from starlette.responses import Response
+
 from spanproof.errors import TraceError, UsageError
 from spanproof.recording import Recording
 from spanproof.serve import routing
 from spanproof.serve.query.traces import decode_signals
-from spanproof.serve.web import Response, error_response
+from spanproof.serve.web import error_response
 from spanproof.serve.why.task import Task
 from spanproof.table.copies import drop_items, find_copies
 

@@ -13,6 +13,7 @@ from contextlib import suppress
 from typing import Final
 
 import httptools
+from starlette.types import ASGIApp
 from uvicorn import Config
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol
 from uvicorn.server import ServerState
@@ -22,7 +23,6 @@ from spanproof.serve.asgi import OVER_LIMIT, Application
 from spanproof.serve.listening import listen
 from spanproof.serve.protocol import Receiver
 from spanproof.serve.replies import Reason
-from spanproof.serve.routing import Site
 
 _HEADER_BYTES_MAX: Final = 64 << 10
 _BUFFER_BYTES_MAX: Final = 256 << 10  # of a body, until the application takes them
@@ -39,7 +39,7 @@ _TRIED_TLS: Final = (
 class HttpDoor:
     """OTLP/HTTP and the site. Binds at once, and raises UsageError if it cannot or must not."""
 
-    def __init__(self, address: Address, receiver: Receiver, site: Site, access: Access) -> None:
+    def __init__(self, address: Address, receiver: Receiver, site: ASGIApp, access: Access) -> None:
         access.check_address(address)
         self._tls = access.tls.create_context() if access.tls else None
         self._receiver = receiver

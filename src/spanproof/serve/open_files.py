@@ -6,7 +6,6 @@ shows that whatever is there at a start was left by a server that was killed.
 
 from __future__ import annotations
 
-import re
 import secrets
 import shutil
 import threading
@@ -14,15 +13,21 @@ from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
 from typing import Final, NamedTuple, Self
+from urllib.parse import quote
+
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import Mount, Router
+from starlette.types import Receive, Scope, Send
 
 from spanproof.errors import UsageError
 from spanproof.formats.store.retention import Retention
 from spanproof.page.documents.files import OpenFile, OpenFiles
 from spanproof.serve.api.schemas import TEXT
 from spanproof.serve.judge.options import JudgeOptions
-from spanproof.serve.routing import Answer, Parameter, Route, Site
+from spanproof.serve.routing import Answer, Parameter, Route, build_router
 from spanproof.serve.views.importing import route as importing
-from spanproof.serve.web import Request, Response, error_response, json_response
+from spanproof.serve.web import error_response, json_response
 from spanproof.serve.workers import Workers
 from spanproof.serve.workspace import Workspace, WorkspaceOptions
 from spanproof.topics.requests.codes import INCIDENT
@@ -31,7 +36,6 @@ FILES_MAX: Final = 4  # each has a checking process
 FOLDER: Final = "open-files"
 SAMPLE: Final = Path(__file__).with_name("sample.jsonl.gz")
 _SAMPLE_NAME: Final = "sample shop"
-_BELOW_FILE: Final = re.compile(r"/files/([^/]+)(/.*)")
 _ID: Final = Parameter("id", TEXT)
 _CLOSED: Final = "this file was closed; open it again"
 _QUIET_S: Final = 0.5
@@ -40,7 +44,7 @@ _QUIET_S_PER_REQUEST: Final = 0.05  # a trace may have spans in the first and in
 
 class _Entry(NamedTuple):
     file: OpenFile
-    site: Site
+    site: Router
     resources: ExitStack
 
 
@@ -55,6 +59,7 @@ class FileRoutes:
         self._sample_id = ""
         self._is_stopping = False
         self._closed_site = _make_closed_site()
+        self.mount = Mount("/files/{id}", self._enter_file)
 
     def __enter__(self) -> Self:
         shutil.rmtree(self._folder, ignore_errors=True)
@@ -67,17 +72,14 @@ class FileRoutes:
             self._release(file_id)
         shutil.rmtree(self._folder, ignore_errors=True)
 
-    def find_site(self, path: str) -> tuple[Site, str] | None:
-        """For a path below a file: the site that answers, and the rest of the path."""
-        if not (match := _BELOW_FILE.fullmatch(path)):
-            return None
-        entry = self._entries.get(match[1])
-        return entry.site if entry else self._closed_site, match[2]
+    async def _enter_file(self, scope: Scope, receive: Receive, send: Send) -> None:
+        entry = self._entries.get(scope["path_params"]["id"])
+        await (entry.site if entry else self._closed_site)(scope, receive, send)
 
     def list_routes(self) -> list[Route]:
         opening = Route(
             "/api/files",
-            lambda request: self._open(importing.read_name(request), request.body),
+            lambda request: self._open(importing.read_name(request), request.state.body),
             "Open a file on its own, apart from the server's telemetry",
             Answer("It is open, and will be checked.", OpenFile),
             method="POST",
@@ -111,11 +113,11 @@ class FileRoutes:
         )
         without_slash = Route(
             "/files/{id}",
-            lambda request: _redirect(f"./{request.path.rpartition('/')[2]}/"),
+            lambda request: _redirect(f"./{quote(request.path_params['id'], safe='')}/"),
             "",
             Answer("", TEXT, can_be_html=True),
-            parameters=[_ID._replace(pattern="[0-9a-f]+")],
-            unknown_parameters="ignored",
+            parameters=[_ID],
+            ignores_unknown=True,
             pool="page",
         )
         return [opening, sample, listing, closing, without_slash]
@@ -161,12 +163,12 @@ class FileRoutes:
             stack.enter_context(workspace.kept_checked())
             if stop := workspace.imports.store(file.name, converted):
                 return error_response(503, f"the file was {stop[1].message}")
-            site = Site(workspace.list_routes(self.list_routes()))
+            site = build_router(workspace.list_routes(self.list_routes()))
             self._entries[file.id] = _Entry(file, site, stack.pop_all())
         return json_response(file)
 
     def _close(self, request: Request) -> Response:
-        if not self._release(request.parts["id"]):
+        if not self._release(request.path_params["id"]):
             return error_response(404, "no file with this id is open")
         return self._list(request)
 
@@ -190,25 +192,24 @@ def _adapt_to_file(judging: JudgeOptions, n_requests: int) -> JudgeOptions:
     return replace(judging, plan=plan, quiet=quiet, rootless=quiet)
 
 
-def _make_closed_site() -> Site:
+def _make_closed_site() -> Router:
     page = Route(
         "/",
         lambda _request: _redirect("../../?closed"),
         "",
         Answer("", TEXT, can_be_html=True),
-        unknown_parameters="ignored",
+        ignores_unknown=True,
         pool="page",
     )
     other = replace(
         page,
-        path="/{rest}",
+        path="/{rest:path}",
         handler=lambda _request: error_response(404, _CLOSED),
         answer=Answer("", None),
-        parameters=[Parameter("rest", TEXT, pattern=".+")],
     )
-    return Site([page, other, replace(other, method="POST")])
+    return build_router([page, other, replace(other, method="POST")])
 
 
 def _redirect(location: str) -> Response:
     """`location` is relative, so that it also holds behind a proxy that adds a prefix."""
-    return Response(302, "", b"", (("location", location),))
+    return RedirectResponse(location, 302)

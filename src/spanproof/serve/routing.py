@@ -6,15 +6,19 @@ the lists. The door guards every route whose method is POST against pages of oth
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Any, Final, Literal, NamedTuple, TypeAlias
 from urllib.parse import unquote
 
+from starlette import routing
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.types import Receive, Scope, Send
+
 from spanproof.errors import LimitError, TraceError, UsageError
 from spanproof.findings.printable import printable
-from spanproof.serve.web import FILE_TYPE, Request, Response, error_response
+from spanproof.serve.web import FILE_TYPE, error_response
 
 Schema: TypeAlias = dict[str, Any]
 """A JSON schema. In an answer, a type that msgspec encodes may stand for any schema within it."""
@@ -39,7 +43,6 @@ class Parameter(NamedTuple):
     schema: Schema
     description: str = ""
     is_required: bool = False
-    pattern: str = "[^/]*"  # what it matches in a path that is still percent-encoded
 
 
 class Answer(NamedTuple):
@@ -61,15 +64,15 @@ V3_ERRORS: Final = ErrorForm(error_response, {"$ref": "#/components/schemas/Refu
 
 @dataclass(frozen=True, slots=True)
 class Route:
-    """`path` is an OpenAPI template. The handler runs in a thread of `pool`, and may block.
+    """`path` is a template of Starlette. The handler runs in a thread of `pool`, and may block.
 
     A handler may raise UsageError (400 if the route has parameters, else 500), LimitError (413),
     TraceError or OSError (500). A route without a summary is not in the OpenAPI document.
 
     - `errors`: what each status besides 200 means; see `describe_errors`.
-    - `unknown_parameters`: a misspelt name would give the answer to another question, so only
-      routes that have always ignored them do so.
-    - `takes_file`: the body of this POST is a file. Other routes ignore a body.
+    - `ignores_unknown`: of the query's parameters. A misspelt name would give the answer to
+      another question, so only the page's files and Jaeger's API do so.
+    - `takes_file`: the body of this POST is a file, which is in `request.state.body`.
     """
 
     path: str
@@ -81,9 +84,7 @@ class Route:
     parameters: Sequence[Parameter] = field(default=(), kw_only=True)
     errors: Mapping[int, str | Answer] = field(default_factory=dict, kw_only=True)
     error_form: ErrorForm = field(default=V3_ERRORS, kw_only=True)
-    unknown_parameters: Literal["refused", "refused_unless_empty", "ignored"] = field(
-        default="refused", kw_only=True
-    )
+    ignores_unknown: bool = field(default=False, kw_only=True)
     pool: Pool = field(default="query", kw_only=True)
     takes_file: bool = field(default=False, kw_only=True)
 
@@ -92,8 +93,13 @@ class Route:
         """Those of a POST. No form can send them, so a page of another origin needs a preflight."""
         return (FILE_TYPE,) if self.takes_file else (_JSON, FILE_TYPE)
 
+    @property
+    def openapi_path(self) -> str:
+        """OpenAPI cannot say that a parameter may contain slashes."""
+        return self.path.replace(":path}", "}")
+
     def is_in_path(self, parameter: Parameter) -> bool:
-        return f"{{{parameter.name}}}" in self.path
+        return f"{{{parameter.name}}}" in self.openapi_path
 
 
 def describe_errors(*statuses: int) -> dict[int, str]:
@@ -109,77 +115,41 @@ def explain_failure(error: UsageError | TraceError | OSError) -> str:
     return f"the store cannot be read: {cause}"
 
 
-class Site:
-    """Answers everything but OTLP. Thread-safe.
-
-    If another site is mounted above a path, `find_mounted` gives it and the rest of the path.
-    """
-
-    def __init__(
-        self,
-        routes: Iterable[Route],
-        find_mounted: Callable[[str], tuple[Site, str] | None] = lambda _path: None,
-    ) -> None:
-        self.routes, self._find_mounted = list(routes), find_mounted
-        self._by_path: dict[str, dict[str, Route]] = {}
-        for route in self.routes:
-            if self._by_path.setdefault(route.path, {}).setdefault(route.method, route) != route:
-                raise ValueError(f"two routes answer {route.method} {route.path}")
-        self._patterns = {route.path: _compile(route) for route in self.routes if "{" in route.path}
-
-    def find(self, method: str, path: str) -> Route | None:
-        """The route that answers, or else one that takes another method at this path."""
-        if mounted := self._find_mounted(path):
-            return mounted[0].find(method, mounted[1])
-        by_method = self._match(path)[0]
-        return by_method.get(method) or next(iter(by_method.values()), None)
-
-    def answer(self, request: Request) -> Response:
-        if mounted := self._find_mounted(request.path):
-            return mounted[0].answer(replace(request, path=mounted[1]))
-        by_method, parts = self._match(request.path)
-        if not by_method:
-            return error_response(404, "there is nothing at this path")
-        route = by_method.get("GET" if request.method == "HEAD" else request.method)
-        if route is None:
-            refuse = next(iter(by_method.values())).error_form.respond
-            allowed = ", ".join(by_method).replace("GET", "GET, HEAD")
-            refusal = refuse(405, f"only {' or '.join(by_method)} is allowed here")
-            return replace(refusal, headers=(("Allow", allowed),))
-        refuse = route.error_form.respond
-        if (name := _find_unknown_parameter(route, request)) is not None:
-            return refuse(400, f'the parameter "{printable(name, 80)}" is not supported')
-        try:
-            return route.handler(replace(request, parts=parts))
-        except LimitError as error:
-            return refuse(413, error.found)
-        except (UsageError, TraceError, OSError) as error:
-            if isinstance(error, UsageError) and route.parameters:
-                return refuse(400, error.message)
-            return refuse(500, explain_failure(error))
-
-    def _match(self, path: str) -> tuple[dict[str, Route], dict[str, str]]:
-        """The routes at a path by their methods, and the values of its parameters."""
-        if path in self._by_path and path not in self._patterns:
-            return self._by_path[path], {}
-        for template, pattern in self._patterns.items():
-            if match := pattern.fullmatch(path):
-                parts = {name: unquote(text) for name, text in match.groupdict().items()}
-                return self._by_path[template], parts
-        return {}, {}
+def build_router(routes: Iterable[Route], *mounts: routing.Mount) -> routing.Router:
+    """The site of an `asgi.Application`, which answers everything but OTLP."""
+    by_path: dict[str, dict[str, Route]] = {}
+    for route in routes:
+        by_path.setdefault(route.path, {})[route.method] = route
+    paths = [routing.Route(path, _Endpoint(by_method)) for path, by_method in by_path.items()]
+    return routing.Router([*paths, *mounts], redirect_slashes=False, default=_Endpoint({}))
 
 
-def _compile(route: Route) -> re.Pattern[str]:
-    groups = {each.name: f"(?P<{each.name}>{each.pattern})" for each in route.parameters}
-    pieces = enumerate(re.split(r"[{}]", route.path))
-    return re.compile("".join(groups[text] if n % 2 else re.escape(text) for n, text in pieces))
+@dataclass(frozen=True, slots=True)
+class _Endpoint:
+    """Takes every method, since Starlette's own 404 and 405 would come before the guards."""
+
+    by_method: Mapping[str, Route]
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        response = await scope["app"].answer(Request(scope, receive), self.by_method)
+        await response(scope, receive, send)
 
 
-def _find_unknown_parameter(route: Route, request: Request) -> str | None:
-    if route.unknown_parameters == "ignored":
-        return None
-    known = {each.name for each in route.parameters if not route.is_in_path(each)}
-    for name, values in request.query.items():
-        if name not in known and (route.unknown_parameters == "refused" or any(values[:1])):
-            return name
-    return None
+def call_handler(route: Route, request: Request) -> Response:
+    """Check the names of the parameters, and turn the handler's errors into answers."""
+    refuse = route.error_form.respond
+    known = [each.name for each in route.parameters if not route.is_in_path(each)]
+    unknown = [name for name in request.query_params if name not in known]
+    if unknown and not route.ignores_unknown:
+        name, choice = printable(unknown[0], 80), ", ".join(known) or "none"
+        return refuse(400, f'the parameter "{name}" is not supported; this path takes {choice}')
+    names = [each.name for each in route.parameters if route.is_in_path(each)]
+    request.scope["path_params"] = {name: unquote(request.path_params[name]) for name in names}
+    try:
+        return route.handler(request)
+    except LimitError as error:
+        return refuse(413, error.found)
+    except (UsageError, TraceError, OSError) as error:
+        if isinstance(error, UsageError) and route.parameters:
+            return refuse(400, error.message)
+        return refuse(500, explain_failure(error))

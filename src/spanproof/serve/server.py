@@ -7,6 +7,8 @@ from contextlib import ExitStack, suppress
 from dataclasses import dataclass, replace
 from typing import Self
 
+from starlette.types import ASGIApp
+
 from spanproof.errors import UsageError
 from spanproof.serve.access import Access, Address, join_host_port
 from spanproof.serve.faults.findings import StoredFinding
@@ -16,7 +18,7 @@ from spanproof.serve.judge.messages import Served
 from spanproof.serve.listening import listen
 from spanproof.serve.open_files import FileRoutes
 from spanproof.serve.replies import JSON
-from spanproof.serve.routing import Site
+from spanproof.serve.routing import build_router
 from spanproof.serve.status import Mode, Status
 from spanproof.serve.workers import Workers
 from spanproof.serve.workspace import Workspace, WorkspaceOptions
@@ -65,8 +67,8 @@ class Server:
         with ExitStack() as stack:
             own = stack.enter_context(self._own)
             files = stack.enter_context(FileRoutes(options, self._workers))
-            self.site = Site(own.list_routes(files.list_routes()), files.find_site)
-            self.http = self._open_http()
+            self.routes = own.list_routes(files.list_routes())
+            self.http = self._open_http(build_router(self.routes, files.mount))
             stack.callback(self.http.stop)
             stack.callback(self._workers.close)  # before the door waits for its requests
             self.grpc = GrpcDoor(options.grpc, own.receiver, options.access)
@@ -96,13 +98,13 @@ class Server:
         """Whether a live check of `dev` has given up on a request."""
         return self._own.has_skipped_requests
 
-    def _open_http(self) -> HttpDoor:
+    def _open_http(self, site: ASGIApp) -> HttpDoor:
         options, receiver = self.options, self._own.receiver
         if options.preferred_port:
             with suppress(UsageError):
                 preferred = replace(options.http, port=options.preferred_port)
-                return HttpDoor(preferred, receiver, self.site, options.access)
-        return HttpDoor(options.http, receiver, self.site, options.access)
+                return HttpDoor(preferred, receiver, site, options.access)
+        return HttpDoor(options.http, receiver, site, options.access)
 
     def _locate(self, address: Address, port: int) -> str:
         """The URL by which a client on this machine reaches a door."""

@@ -4,51 +4,42 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from functools import partial
+from hashlib import blake2b
 from typing import Final
 
 from msgspec.structs import replace
+from starlette.requests import Request
+from starlette.responses import PlainTextResponse, Response
 
 from spanproof.errors import UsageError
 from spanproof.page import assets
 from spanproof.page.documents.findings import Findings
 from spanproof.serve import prometheus
 from spanproof.serve.announcing import to_json
-from spanproof.serve.api.schemas import (
-    TEXT,
-    object_of,
-)
+from spanproof.serve.api.schemas import TEXT, object_of
 from spanproof.serve.faults.findings import StoredFinding
-from spanproof.serve.routing import (
-    Answer,
-    Route,
-)
+from spanproof.serve.routing import Answer, Parameter, Route
 from spanproof.serve.status import Status
-from spanproof.serve.web import Request, Response, json_response
+from spanproof.serve.web import error_response, json_response
 
 _WITHOUT_SCRIPT: Final = "This page needs JavaScript. The findings are also at /api/findings."
-_TEXT: Final = "text/plain; charset=utf-8"
 # The status tests whether the findings can be read, but less often if that takes long.
 _QUICK_S: Final = 0.02
 _PAUSE_PER_TEST: Final = 20
 
 
-# Released routes that ignore unknown parameters, such as those that defeat a cache.
-_route = partial(Route, unknown_parameters="ignored")
-
-
 def list_page_routes() -> list[Route]:
     html = Answer("", TEXT, "text/html", can_be_html=True)
-    files: dict[str, Callable[[Request], Response]] = {
-        "style.css": _read_style,
-        "page.js": _read_script,
-    }
-    files |= {path: partial(_read_module, path) for path in assets.read_modules()}
     return [
-        _route("/", _render_page, "", html, pool="page"),
-        *(
-            _route(f"/static/{path}", read, "", Answer("", None), pool="page")
-            for path, read in files.items()
+        Route("/", _render_page, "", html, ignores_unknown=True, pool="page"),
+        Route(
+            "/static/{name:path}",
+            _read_file,
+            "",
+            Answer("", None),
+            parameters=[Parameter("name", TEXT)],
+            ignores_unknown=True,
+            pool="page",
         ),
     ]
 
@@ -69,40 +60,40 @@ class StateRoutes:
 
     def list_routes(self) -> list[Route]:
         return [
-            _route(
+            Route(
                 "/api/findings",
                 self._list_findings,
                 "The findings, worst first",
                 Answer("All.", object_of({"findings": list[StoredFinding], "status": Status})),
             ),
-            _route(
+            Route(
                 "/api/view/findings",
                 lambda _request: json_response(self._describe_findings(self._read_status())),
                 "The findings, with pictures and advice",
                 Answer("The worst first.", Findings),
                 pool="page",
             ),
-            _route(
+            Route(
                 "/api/status",
                 self._report_status,
                 "What was received, stored and checked",
                 Answer("The state.", Status),
                 pool="page",
             ),
-            _route(
+            Route(
                 "/metrics",
                 self._render_metrics,
                 "Metrics",
                 Answer("Prometheus's text format.", TEXT, "text/plain"),
             ),
-            _route(
+            Route(
                 "/healthz",
-                lambda _request: Response(200, _TEXT, b"ok\n"),
+                lambda _request: PlainTextResponse("ok\n"),
                 "Whether the server runs",
                 Answer("It runs.", TEXT, "text/plain"),
                 pool="probe",
             ),
-            _route(
+            Route(
                 "/readyz",
                 self._report_readiness,
                 "Whether the server can store",
@@ -139,32 +130,37 @@ class StateRoutes:
     def _render_metrics(self, _request: Request) -> Response:
         status, findings = self._read_status(), self._try_findings()
         text = prometheus.render_metrics(self._add_failure(status), findings)
-        return Response(200, prometheus.CONTENT_TYPE, text.encode())
+        return Response(text, media_type=prometheus.CONTENT_TYPE)
 
     def _report_readiness(self, _request: Request) -> Response:
         if problem := self._read_status().stored.problem:
-            return Response(503, _TEXT, f"{problem}\n".encode())
-        return Response(200, _TEXT, b"ready\n")
+            return PlainTextResponse(f"{problem}\n", 503)
+        return PlainTextResponse("ready\n")
 
 
-def _render_page(_request: Request) -> Response:
+def _render_page(request: Request) -> Response:
     head = '<link rel="stylesheet" href="static/style.css">'
     script = '<script type="module" src="static/page.js"></script>'
     page = assets.fill_frame("spanproof", _WITHOUT_SCRIPT, head, script)
-    return _make_static("text/html", page)
+    return _send_unless_known(request, "text/html", page)
 
 
-def _read_style(_request: Request) -> Response:
-    return _make_static("text/css", assets.read_style())
+def _read_file(request: Request) -> Response:
+    """The page's style and script are put together in memory, so StaticFiles cannot serve them."""
+    name = request.path_params["name"]
+    if name == "style.css":
+        return _send_unless_known(request, "text/css", assets.read_style())
+    script = assets.join_modules() if name == "page.js" else assets.read_modules().get(name)
+    if script is None:
+        return error_response(404, "there is nothing at this path")
+    return _send_unless_known(request, "text/javascript", script)
 
 
-def _read_script(_request: Request) -> Response:
-    return _make_static("text/javascript", assets.join_modules())
-
-
-def _read_module(path: str, _request: Request) -> Response:
-    return _make_static("text/javascript", assets.read_modules()[path])
-
-
-def _make_static(media_type: str, text: str) -> Response:
-    return Response(200, f"{media_type}; charset=utf-8", text.encode(), is_static=True)
+def _send_unless_known(request: Request, media_type: str, text: str) -> Response:
+    """Source: RFC 9110, sections 13.1.2 (If-None-Match) and 15.4.5 (304)."""
+    tag = f'"{blake2b(text.encode(), digest_size=12).hexdigest()}"'
+    headers = {"etag": f"W/{tag}", "cache-control": "no-cache"}  # weak: also for the compressed one
+    known = request.headers.get("if-none-match", "")
+    if tag in known or known == "*":
+        return Response(None, 304, headers | {"vary": "Accept-Encoding"})
+    return Response(text, 200, headers, media_type)

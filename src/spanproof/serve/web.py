@@ -1,42 +1,21 @@
-"""Requests and responses of the page and the API, without I/O."""
+"""The answers of the API, as Starlette's responses."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
 from typing import Final
 
 import msgspec
+from starlette.responses import Response
 
 FILE_TYPE: Final = "application/octet-stream"
 
 
-@dataclass(frozen=True, slots=True)
-class Request:
-    """`path` is still percent-encoded, since a service's name may contain a slash."""
-
-    method: str
-    path: str
-    query: Mapping[str, list[str]] = field(default_factory=dict)
-    body: bytes = b""  # only of a POST
-    parts: Mapping[str, str] = field(default_factory=dict)  # the path's parameters, decoded
-
-
-@dataclass(frozen=True, slots=True)
-class Response:
-    """A body that `is_static` is the same for as long as the server runs."""
-
-    status: int
-    content_type: str
-    body: bytes
-    headers: tuple[tuple[str, str], ...] = ()
-    is_static: bool = False
-
-
 def json_response(value: object, status: int = 200) -> Response:
-    return Response(status, "application/json", msgspec.json.encode(value))
+    return Response(msgspec.json.encode(value), status, media_type="application/json")
 
 
-def error_response(status: int, message: str) -> Response:
+def error_response(status: int, message: str, headers: Mapping[str, str] | None = None) -> Response:
     """An error in the form of Jaeger's API v3."""
-    return json_response({"error": {"httpCode": status, "message": message}}, status)
+    body = msgspec.json.encode({"error": {"httpCode": status, "message": message}})
+    return Response(body, status, headers, "application/json")

@@ -10,13 +10,14 @@ import pickle
 import subprocess
 import sys
 import threading
-from dataclasses import replace
 from typing import Any, Final, Literal
+
+from starlette.responses import Response
 
 from spanproof.formats.store.directory import announce_damage
 from spanproof.serve.children import start_child
 from spanproof.serve.replies import RETRY_SECONDS
-from spanproof.serve.web import Response, error_response
+from spanproof.serve.web import error_response
 from spanproof.serve.why.task import AT_ONCE
 
 _COMMAND: Final = (sys.executable, "-P", "-m", "spanproof.serve.worker")
@@ -34,8 +35,8 @@ class WorkerError(Exception):
     def to_response(self, work: str, advice: str) -> Response:
         """`work` is a noun, such as "comparison". `advice` says how to stay within the limit."""
         if self.reason == "busy":
-            refusal = error_response(503, f"the server cannot start the {work} now; ask again")
-            return replace(refusal, headers=(("retry-after", str(RETRY_SECONDS)),))
+            message = f"the server cannot start the {work} now; ask again"
+            return error_response(503, message, {"retry-after": str(RETRY_SECONDS)})
         if self.reason == "closed":
             return error_response(503, "the server is stopping")
         if self.reason == "timeout":

@@ -27,14 +27,13 @@ _EMPTY: Final[Schema] = {"type": "string", "maxLength": 0}
 
 def add_openapi(routes: Sequence[Route]) -> list[Route]:
     """These routes, and one that describes them all."""
-    respond = cache(lambda: json_response(describe_api(table)))
+    describe = cache(lambda: describe_api(table))
     own = Route(
         "/api/openapi.json",
-        lambda _request: respond(),
+        lambda _request: json_response(describe()),
         "This document",
         Answer("OpenAPI 3.1.", {"type": "object"}),
         error_form=OLDER_ERRORS,
-        unknown_parameters="ignored",
     )
     table: list[Route] = [*routes, own]
     return table
@@ -44,7 +43,7 @@ def describe_api(routes: Sequence[Route]) -> dict[str, Any]:
     paths: dict[str, Schema] = {}
     for route in routes:
         if route.summary:
-            paths.setdefault(route.path, {})[route.method.lower()] = _describe_route(route)
+            paths.setdefault(route.openapi_path, {})[route.method.lower()] = _describe_route(route)
     types: dict[object, None] = {}
     _replace_types(paths, types.setdefault)
     references, schemas = _describe_types(list(types))
@@ -62,7 +61,7 @@ def describe_api(routes: Sequence[Route]) -> dict[str, Any]:
 
 def _describe_route(route: Route) -> Schema:
     answers: dict[int, str | Answer] = {200: route.answer}
-    if route.unknown_parameters != "ignored":
+    if not route.ignores_unknown:
         answers[400] = "A parameter is unknown or malformed."
     if route.method == "POST":
         answers[415] = f"The Content-Type is not {' or '.join(route.media_types)}."

@@ -14,6 +14,7 @@ from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple, TypeVar
 
 import msgspec
+from starlette.datastructures import QueryParams
 
 from spanproof.errors import TraceError, UsageError
 from spanproof.findings.printable import printable
@@ -46,7 +47,6 @@ STATUSES: Final = ("error", "ok")
 _MOMENT_MAX: Final = 2**63 - 1
 
 T = TypeVar("T")
-Parameters = Mapping[str, list[str]]
 
 
 class JaegerSearch(NamedTuple):
@@ -77,10 +77,10 @@ def parse_trace_id(text: str) -> bytes:
     raise UsageError(f"malformed trace id {_quote(text)}: expected up to 32 hex digits")
 
 
-def read_v3_search(given: Parameters) -> JaegerSearch:
+def read_v3_search(given: QueryParams) -> JaegerSearch:
     known = {*_V3_SEARCH, *map(snake_case, _V3_SEARCH)}
-    for name, values in given.items():
-        if name.startswith("query.") and name not in known and any(values):
+    for name, value in given.multi_items():
+        if name.startswith("query.") and name not in known and value:
             # Ignoring a condition would give more traces than were asked for.
             raise UsageError(f"the parameter {_quote(name)} is not supported")
     since, until = read_v3_times(given, "query.startTimeMin", "query.startTimeMax")
@@ -94,18 +94,18 @@ def read_v3_search(given: Parameters) -> JaegerSearch:
     return JaegerSearch(Query(terms, since, until), limit)
 
 
-def read_v3_times(given: Parameters, start: str, end: str) -> tuple[int, int]:
+def read_v3_times(given: QueryParams, start: str, end: str) -> tuple[int, int]:
     return _check_times(
         _read(given, start, _parse_time, 0), _read(given, end, _parse_time, TIME_END)
     )
 
 
-def read_older_search(given: Parameters) -> JaegerSearch:
+def read_older_search(given: QueryParams) -> JaegerSearch:
     """`start` and `end` are in microseconds, and both inclusive."""
     attributes: dict[str, str] = {}
     for name, parse in (("tag", _parse_tag), ("tags", _parse_attributes)):
-        for text in given.get(name, ()):
-            attributes |= _read({name: [text]}, name, parse, attributes)
+        for text in given.getlist(name):
+            attributes |= _read(QueryParams({name: text}), name, parse, attributes)
     start, end = _read(given, "start", _parse_count, 0), _read(given, "end", _parse_count, TIME_END)
     since, until = _check_times(start * 1000, end * 1000 + 999)
     names = ("service", "operation", "minDuration", "maxDuration")
@@ -114,7 +114,7 @@ def read_older_search(given: Parameters) -> JaegerSearch:
 
 
 def _read_jaeger_terms(
-    given: Parameters, names: tuple[str, str, str, str], attributes: Mapping[str, str]
+    given: QueryParams, names: tuple[str, str, str, str], attributes: Mapping[str, str]
 ) -> list[Term]:
     """`names` are those that one version of the API has for these four parameters."""
     service, operation, least, most = names
@@ -127,14 +127,14 @@ def _read_jaeger_terms(
     return [term._replace(spelling="sent") for term in terms] + parse_query(read_text(given, "q"))
 
 
-def read_older_times(given: Parameters, now: int) -> tuple[int, int]:
+def read_older_times(given: QueryParams, now: int) -> tuple[int, int]:
     """`lookback` milliseconds up to `endTs`; by default the last day."""
     end = _read(given, "endTs", _parse_count, now // 10**6)
     start = end - _read(given, "lookback", _parse_count, _DAY_MS)
     return _check_times(start * 10**6, (end + 1) * 10**6)
 
 
-def read_comparison(given: Parameters, now: int) -> tuple[Periods, str]:
+def read_comparison(given: QueryParams, now: int) -> tuple[Periods, str]:
     """The periods and the format of `/api/why`. By default the second period ends now."""
     present = [name for name in given if read_text(given, name)]
     if not any(name in present for name in _BOUNDS):
@@ -151,7 +151,7 @@ def read_comparison(given: Parameters, now: int) -> tuple[Periods, str]:
     return _check_periods(Periods((a, b), (c, d))), _read(given, "format", _parse_format, "json")
 
 
-def read_view_search(given: Parameters) -> Search:
+def read_view_search(given: QueryParams) -> Search:
     refuse_repeats(given, "attribute")
     since, until = read_period(given)
     durations = _limit_duration(
@@ -160,7 +160,7 @@ def read_view_search(given: Parameters) -> Search:
     )
     fields = {"service": "service", "operation": _read(given, "match", _parse_match, "name")}
     terms = _read_names(given, fields)
-    terms += _read_attributes([text for text in given.get("attribute", ()) if text])
+    terms += _read_attributes([text for text in given.getlist("attribute") if text])
     terms = [term._replace(spelling="shown") for term in terms] + parse_query(read_text(given, "q"))
     status = _read(given, "status", _parse_status, "")
     # A search for errors alone shows the failed spans.
@@ -174,14 +174,14 @@ def read_view_search(given: Parameters) -> Search:
     return Search(Query(terms + durations, since, until), finding, cursor, shows_roots, needs_error)
 
 
-def read_trace_ids(given: Parameters) -> list[bytes]:
-    texts = given.get("trace", [])
+def read_trace_ids(given: QueryParams) -> list[bytes]:
+    texts = given.getlist("trace")
     if len(texts) > SUMMARIES_MAX:
         raise UsageError(f"give the parameter trace at most {SUMMARIES_MAX} times")
     return [*map(parse_trace_id, texts)]
 
 
-def _read_names(given: Parameters, fields: Mapping[str, str]) -> list[Term]:
+def _read_names(given: QueryParams, fields: Mapping[str, str]) -> list[Term]:
     """`fields` has the field for each parameter."""
     values = {field: read_text(given, name) for name, field in fields.items()}
     return [Term(value, "=", field) for field, value in values.items() if value]
@@ -201,38 +201,38 @@ def _read_attributes(texts: list[str]) -> list[Term]:
     return attributes
 
 
-def read_service_and_kind(given: Parameters) -> tuple[str, str]:
+def read_service_and_kind(given: QueryParams) -> tuple[str, str]:
     if not (service := read_text(given, "service")):
         raise UsageError("the parameter service is required")
     return service, _read(given, "spanKind", _parse_kind, "")
 
 
-def refuse_repeats(given: Parameters, *repeatable: str) -> None:
-    for name, values in given.items():
-        if name not in repeatable and len(values) > 1:
+def refuse_repeats(given: QueryParams, *repeatable: str) -> None:
+    for name in given:
+        if name not in repeatable and len(given.getlist(name)) > 1:
             raise UsageError(f"the parameter {name} is given more than once")
 
 
-def read_period(given: Parameters) -> tuple[int, int]:
+def read_period(given: QueryParams) -> tuple[int, int]:
     """`start` and `end` of the page's views, in nanoseconds; by default all time."""
     return _check_times(
         _read(given, "start", _parse_moment, 0), _read(given, "end", _parse_moment, TIME_END)
     )
 
 
-def read_count(given: Parameters, name: str, default: int, allowed: range = range(2**63)) -> int:
+def read_count(given: QueryParams, name: str, default: int, allowed: range = range(2**63)) -> int:
     if (count := _read(given, name, _parse_count, default)) not in allowed:
         raise UsageError(f"the parameter {name} must be from {allowed[0]} to {allowed[-1]:,}")
     return count
 
 
-def read_text(given: Parameters, name: str) -> str:
+def read_text(given: QueryParams, name: str) -> str:
     return _read(given, name, str, "")
 
 
-def _read(given: Parameters, name: str, parse: Callable[[str], T], default: T) -> T:
+def _read(given: QueryParams, name: str, parse: Callable[[str], T], default: T) -> T:
     for spelling in (name, snake_case(name)):
-        if text := next(iter(given.get(spelling, ())), ""):
+        if text := next(iter(given.getlist(spelling)), ""):
             try:
                 return parse(text)
             except ValueError as error:

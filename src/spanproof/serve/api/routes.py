@@ -16,6 +16,8 @@ from threading import Semaphore
 from typing import Any, Final, TypeVar
 
 from msgspec import Raw
+from starlette.datastructures import QueryParams
+from starlette.responses import Response
 
 from spanproof.errors import UsageError
 from spanproof.formats.jaeger.writer import convert_traces
@@ -24,7 +26,7 @@ from spanproof.formats.store.reader import StoreReader
 from spanproof.serve.api import parameters
 from spanproof.serve.api.budget import Deadline, Found
 from spanproof.serve.api.listing import Listing, Operation
-from spanproof.serve.api.parameters import JaegerSearch, Parameters
+from spanproof.serve.api.parameters import JaegerSearch
 from spanproof.serve.api.schemas import (
     COUNT,
     DURATION,
@@ -51,7 +53,7 @@ from spanproof.serve.routing import (
     Schema,
     describe_errors,
 )
-from spanproof.serve.web import Response, error_response, json_response
+from spanproof.serve.web import error_response, json_response
 
 BUDGET_SECONDS: Final = 10.0
 SCANS_AT_ONCE: Final = 2
@@ -142,9 +144,10 @@ class QueryApi:
             _older("/traces", self._search_older, "Search for traces",
                    trace, (400, 404, 413, 503), *_OLDER_SEARCH),
             _older("/services", self._list_older_services, "The services", TEXT, (503,)),
-            _older("/services/{service}/operations", self._list_older_names,
+            # Grafana escapes no slash in a service's name.
+            _older("/services/{service:path}/operations", self._list_older_names,
                    "The names of a service's operations", TEXT, (503,),
-                   Parameter("service", TEXT, pattern=".+")),  # Grafana escapes no slash
+                   Parameter("service", TEXT)),
             _older("/operations", self._list_older_operations, "The operations of a service",
                    refer("Operation"), (400, 503), *_OF_OPERATIONS),
             _older("/dependencies", self._list_older_dependencies, _DEPENDENCIES,
@@ -175,7 +178,7 @@ class QueryApi:
         found = self._scan(partial(self._listing.list_operations, service))
         return Found([each for each in found.items if kind in ("", each.kind)], found.gap)
 
-    def _describe_operations(self, given: Parameters) -> Found[dict[str, str]]:
+    def _describe_operations(self, given: QueryParams) -> Found[dict[str, str]]:
         found = self._find_operations(*parameters.read_service_and_kind(given))
         return Found(
             [{"name": each.name, "spanKind": each.kind} for each in found.items], found.gap
@@ -190,55 +193,55 @@ class QueryApi:
 
     # -- API v3
 
-    def _get_trace(self, _given: Parameters, trace_id: str) -> Response:
+    def _get_trace(self, _given: QueryParams, trace_id: str) -> Response:
         return _answer_traces(Found(self._fetch(trace_id)))
 
-    def _search(self, given: Parameters) -> Response:
+    def _search(self, given: QueryParams) -> Response:
         return _answer_traces(self._find_traces(parameters.read_v3_search(given), bytes))
 
-    def _search_summaries(self, given: Parameters) -> Response:
+    def _search_summaries(self, given: QueryParams) -> Response:
         found = self._find_traces(parameters.read_v3_search(given), summarize_trace)
         return _answer("summaries", Found([Raw(summary) for summary in found.items], found.gap))
 
-    def _list_services(self, _given: Parameters) -> Response:
+    def _list_services(self, _given: QueryParams) -> Response:
         return _answer("services", self._scan(self._listing.list_services))
 
-    def _list_operations(self, given: Parameters) -> Response:
+    def _list_operations(self, given: QueryParams) -> Response:
         return _answer("operations", self._describe_operations(given))
 
-    def _list_dependencies(self, given: Parameters) -> Response:
+    def _list_dependencies(self, given: QueryParams) -> Response:
         times = parameters.read_v3_times(given, "startTime", "endTime")
         return _answer("dependencies", self._describe_dependencies(times, str))
 
     # -- the older API
 
-    def _get_older_trace(self, _given: Parameters, *trace_ids: str) -> Response:
+    def _get_older_trace(self, _given: QueryParams, *trace_ids: str) -> Response:
         if not (traces := self._fetch(*trace_ids)):
             return _refuse_older(404, "trace not found")
         n_missing = len({*map(parameters.parse_trace_id, trace_ids)}) - len(traces)
         gap = f"{n_missing} of the traces are not stored" if n_missing else ""
         return _answer_older(Found([Raw(_convert(trace)) for trace in traces], gap))
 
-    def _search_older(self, given: Parameters) -> Response:
+    def _search_older(self, given: QueryParams) -> Response:
         query = parameters.read_older_search(given)
-        if trace_ids := [text for text in given.get("traceID", ()) if text]:
+        if trace_ids := [text for text in given.getlist("traceID") if text]:
             if len(trace_ids) > TRACE_IDS_MAX:
                 raise UsageError(f"a request takes at most {TRACE_IDS_MAX} trace ids")
             return self._get_older_trace(given, *trace_ids)
         found = self._find_traces(query, _convert)
         return _answer_older(Found([Raw(trace) for trace in found.items], found.gap))
 
-    def _list_older_services(self, _given: Parameters) -> Response:
+    def _list_older_services(self, _given: QueryParams) -> Response:
         return _answer_older(self._scan(self._listing.list_services))
 
-    def _list_older_names(self, _given: Parameters, service: str) -> Response:
+    def _list_older_names(self, _given: QueryParams, service: str) -> Response:
         found = self._find_operations(service)
         return _answer_older(Found(sorted({each.name for each in found.items}), found.gap))
 
-    def _list_older_operations(self, given: Parameters) -> Response:
+    def _list_older_operations(self, given: QueryParams) -> Response:
         return _answer_older(self._describe_operations(given))
 
-    def _list_older_dependencies(self, given: Parameters) -> Response:
+    def _list_older_dependencies(self, given: QueryParams) -> Response:
         times = parameters.read_older_times(given, time.time_ns())
         return _answer_older(self._describe_dependencies(times, int))
 
@@ -257,12 +260,12 @@ def _v3(
         errors[503] = "Nothing was found within the budget, but there may be something."
     return Route(
         f"/api/v3{path}",
-        lambda request: handler(request.query, *request.parts.values()),
+        lambda request: handler(request.query_params, *request.path_params.values()),
         summary,
         Answer("The answer.", object_of({**data}, error=refer("Error"))),
         parameters=known,
         errors=errors,
-        unknown_parameters="ignored",  # Jaeger's clients send further ones
+        ignores_unknown=True,  # Jaeger's clients send further ones
     )
 
 

@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
+from starlette.requests import Request
+from starlette.responses import Response
+
 from spanproof.errors import UsageError
 from spanproof.findings.printable import printable
 from spanproof.formats.store.disk import describe_error
@@ -17,7 +20,7 @@ from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.faults.reading import StoredFaults
 from spanproof.serve.faults.states import Choice, Decision
 from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
-from spanproof.serve.web import Request, Response, error_response, json_response
+from spanproof.serve.web import error_response, json_response
 
 _CHOICES: Final[dict[str, Choice | None]] = {"resolved": "resolved", "muted": "muted", "open": None}
 
@@ -61,7 +64,7 @@ class DecisionRoutes:
         ]
 
     def _set_state(self, request: Request) -> Response:
-        name, state = request.parts["fingerprint"], read_text(request.query, "state")
+        name, state = request.path_params["fingerprint"], read_text(request.query_params, "state")
         if state not in _CHOICES:
             raise UsageError("the parameter state must be resolved, muted or open")
         try:
@@ -88,5 +91,5 @@ class DecisionRoutes:
         decisions = self._faults.decisions.read().faults.values()
         mutes = (one for one in decisions if one.state == "muted")
         text = write_baseline([entry for one in mutes for entry in one.entries])
-        headers = (("content-disposition", 'attachment; filename="spanproof-baseline.json"'),)
-        return Response(200, "application/json", text.encode(), headers)
+        headers = {"content-disposition": 'attachment; filename="spanproof-baseline.json"'}
+        return Response(text, 200, headers, "application/json")

@@ -5,11 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
+from starlette.requests import Request
+from starlette.responses import Response
+
 from spanproof.errors import UsageError
 from spanproof.formats.store.writer import CLEAR_MODES, StoreUnavailableError, StoreWriter
 from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
 from spanproof.serve.status import Status
-from spanproof.serve.web import Request, Response, error_response, json_response
+from spanproof.serve.web import error_response, json_response
 
 _MODE: Final = Parameter(
     "mode",
@@ -22,7 +25,7 @@ _MODE: Final = Parameter(
 
 def list_clearing_routes(writer: StoreWriter, read_status: Callable[[], Status]) -> list[Route]:
     def clear(request: Request) -> Response:
-        given = list(request.query.get("mode", ()))
+        given = request.query_params.getlist("mode")
         mode = next((mode for mode in CLEAR_MODES if given == [mode]), None)
         if mode is None:
             raise UsageError("give the parameter mode once, as hide, unhide or delete")

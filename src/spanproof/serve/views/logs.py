@@ -13,6 +13,9 @@ from typing import Final, NamedTuple, get_args
 
 import numpy as np
 from msgspec.structs import astuple
+from starlette.datastructures import QueryParams
+from starlette.requests import Request
+from starlette.responses import Response
 
 from spanproof.arrays import Int64, Mask
 from spanproof.errors import UsageError
@@ -29,7 +32,7 @@ from spanproof.serve.query.language import Term, parse_query
 from spanproof.serve.query.signals import Batch, SignalReader, hash_logs, read_logs
 from spanproof.serve.query.terms import match_logs, match_service
 from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
-from spanproof.serve.web import Request, Response, json_response
+from spanproof.serve.web import json_response
 from spanproof.table.copies import find_repeats
 from spanproof.table.grouping import mask_of
 from spanproof.table.logs import Logs
@@ -94,8 +97,11 @@ class LogsRoute:
         return [route]
 
     def _answer(self, request: Request) -> Response:
-        parameters.refuse_repeats(request.query)
-        search, text = _read_search(request.query), parameters.read_text(request.query, "cursor")
+        parameters.refuse_repeats(request.query_params)
+        search, text = (
+            _read_search(request.query_params),
+            parameters.read_text(request.query_params, "cursor"),
+        )
         if not text:
             end = self._signals.store.usage().end
             return json_response(self._take_step(search, _Cursor(end - 1, 0), str(end)))
@@ -145,7 +151,7 @@ class LogsRoute:
                     del entries[int(older.hashes[row])]
 
 
-def _read_search(given: parameters.Parameters) -> _Search:
+def _read_search(given: QueryParams) -> _Search:
     terms, trace_ids = parse_query(parameters.read_text(given, "q"), "logs"), None
     if level := parameters.read_text(given, "level"):
         if not find_level(level):

@@ -10,6 +10,8 @@ from itertools import compress, islice
 from typing import Any, Final
 
 import numpy as np
+from starlette.requests import Request
+from starlette.responses import Response
 
 from spanproof.arrays import Int64, Integers
 from spanproof.calls.attributes import CallAttributes
@@ -35,7 +37,7 @@ from spanproof.serve.query.comparing import match_patterns
 from spanproof.serve.query.signals import ALL_TIME, SignalReader, read_logs
 from spanproof.serve.query.traces import decode_requests
 from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
-from spanproof.serve.web import Request, Response, json_response
+from spanproof.serve.web import json_response
 from spanproof.table import Table, views
 from spanproof.table.copies import drop_items, find_copies
 from spanproof.table.logs import Logs
@@ -75,9 +77,9 @@ class SuggestionsRoute:
         return [route]
 
     def _answer(self, request: Request) -> Response:
-        parameters.refuse_repeats(request.query)
-        text = parameters.read_text(request.query, "q")
-        signal = parameters.read_text(request.query, "signal") or "traces"
+        parameters.refuse_repeats(request.query_params)
+        text = parameters.read_text(request.query_params, "q")
+        signal = parameters.read_text(request.query_params, "signal") or "traces"
         if signal not in _NOUNS:
             raise UsageError(f"malformed parameter signal: expected {' or '.join(_NOUNS)}")
         language.check_text(text)

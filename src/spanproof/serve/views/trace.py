@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 import numpy as np
+from starlette.requests import Request
+from starlette.responses import Response
 
 from spanproof.errors import LimitError, UsageError
 from spanproof.findings.durations import unread
@@ -43,7 +45,7 @@ from spanproof.serve.routing import (
     Route,
     describe_errors,
 )
-from spanproof.serve.web import Request, Response, error_response, json_response
+from spanproof.serve.web import error_response, json_response
 from spanproof.serve.why.task import Task
 from spanproof.table.mixed import Mixed
 
@@ -81,7 +83,6 @@ class TraceRoute:
             Answer("The trace.", Traces),
             parameters=[_ID],
             errors=describe_errors(400, 404, 413, 500, 503),
-            unknown_parameters="ignored",
         )
         download = replace(
             view,
@@ -93,7 +94,7 @@ class TraceRoute:
         return [view, download]
 
     def _answer(self, request: Request, *, is_download: bool) -> Response:
-        trace_id = self._resolve_id(given := request.parts["trace_id"])
+        trace_id = self._resolve_id(given := request.path_params["trace_id"])
         try:
             with self._turns:
                 messages, arrivals = self._fetch(trace_id)
@@ -202,5 +203,5 @@ def _download(recording: Recording, trace_id: bytes) -> Response:
     for table in recording.source.tables:
         write_json(table, lines)
         lines.write(b"\n")
-    headers = (("content-disposition", f'attachment; filename="{trace_id.hex()}.jsonl"'),)
-    return Response(200, _LINES, lines.getvalue(), headers)
+    headers = {"content-disposition": f'attachment; filename="{trace_id.hex()}.jsonl"'}
+    return Response(lines.getvalue(), 200, headers, _LINES)

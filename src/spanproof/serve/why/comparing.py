@@ -10,6 +10,7 @@ from functools import partial
 from typing import Final
 
 import msgspec
+from starlette.responses import Response
 
 from spanproof.errors import LimitError, TraceError, UsageError
 from spanproof.findings.durations import plural, unread
@@ -20,7 +21,7 @@ from spanproof.page.why import describe_why
 from spanproof.report.why.result import WhyReport
 from spanproof.report.why.run import compare_intervals, count_if_too_few
 from spanproof.serve.decoding import decode_messages, explain_failure
-from spanproof.serve.web import Response, error_response, json_response
+from spanproof.serve.web import error_response, json_response
 from spanproof.serve.why.excerpt import Arriving, Excerpt
 from spanproof.serve.why.task import Periods, Task
 
@@ -38,9 +39,9 @@ def answer_question(task: Task, periods: Periods, form: str, now: int) -> Respon
     except (UsageError, TraceError, OSError) as error:
         return explain_failure(error)
     if form == "html":
-        headers = (("content-security-policy", f"{content_policy()}; frame-ancestors 'none'"),)
-        return Response(200, "text/html; charset=utf-8", report.html().encode(), headers)
-    return Response(200, "application/json", report.json().encode())
+        headers = {"content-security-policy": f"{content_policy()}; frame-ancestors 'none'"}
+        return Response(report.html(), 200, headers, "text/html")
+    return Response(report.json(), media_type="application/json")
 
 
 def compare_periods(task: Task, periods: Periods, now: int) -> WhyReport:

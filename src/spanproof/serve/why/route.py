@@ -6,6 +6,9 @@ import time
 from dataclasses import replace
 from typing import Final
 
+from starlette.requests import Request
+from starlette.responses import Response
+
 from spanproof.errors import UsageError
 from spanproof.page.documents.why import Why
 from spanproof.serve.api.parameters import read_comparison, read_text
@@ -21,7 +24,6 @@ from spanproof.serve.routing import (
     Route,
     describe_errors,
 )
-from spanproof.serve.web import Request, Response
 from spanproof.serve.why.task import AT_ONCE, FORMATS, ITEMS_MAX, SECONDS_MAX, WINDOW_MINUTES, Task
 from spanproof.serve.workers import WorkerError, Workers
 
@@ -63,7 +65,6 @@ class WhyRoute:
             description=_DESCRIPTION,
             parameters=(*_QUESTION, Parameter("format", one_of(*FORMATS), "By default json.")),
             errors=_ERRORS,
-            unknown_parameters="refused_unless_empty",
             pool="child",
         )
         view = replace(
@@ -76,10 +77,10 @@ class WhyRoute:
         return [report, view]
 
     def _compare(self, request: Request, form: str | None) -> Response:
-        if (too_few := read_text(request.query, "too_few")) not in ("", "count"):
+        if (too_few := read_text(request.query_params, "too_few")) not in ("", "count"):
             raise UsageError("malformed parameter too_few: expected count")
         task, now = replace(self._task, may_count=bool(too_few)), time.time_ns()
-        periods, asked_form = read_comparison(request.query, now)
+        periods, asked_form = read_comparison(request.query_params, now)
         try:
             response: Response = self._workers.run(
                 _COMPARE, task, periods, form or asked_form, now, seconds=task.seconds_max

@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
+from starlette.datastructures import QueryParams
+from starlette.responses import Response
+
 from spanproof.errors import LimitError, UsageError
 from spanproof.formats.store.reader import StoreReader
 from spanproof.page.documents.endpoints import Endpoint, Endpoints
@@ -17,7 +20,7 @@ from spanproof.serve.views.services.period import PARAMETERS, PART, read_questio
 from spanproof.serve.views.services.preparing import rehearse
 from spanproof.serve.views.services.sample import SampleReader
 from spanproof.serve.views.services.survey import COUNTING, Survey
-from spanproof.serve.web import Request, Response, error_response, json_response
+from spanproof.serve.web import error_response, json_response
 from spanproof.serve.why.task import Task
 
 if TYPE_CHECKING:
@@ -42,13 +45,13 @@ class EndpointRoutes:
     def __init__(self, task: Task, reader: StoreReader, index: SpanIndex, faults: Faults) -> None:
         self._samples, self._index, self._faults = SampleReader(reader, task), index, faults
         self._finder = RequestFinder()
-        rehearse(index, lambda: self._list(Request("GET", "", {"lookback": ["all"]})))
+        rehearse(index, lambda: self._list(QueryParams(lookback="all")))
 
     def list_routes(self) -> list[Route]:
         errors = describe_errors(400, 500) | {413: "The period has too many different operations."}
         listing = Route(
             "/api/view/endpoints",
-            self._list,
+            lambda request: self._list(request.query_params),
             "The requests of a period, by service and operation",
             Answer("The endpoints.", Endpoints),
             description=_DESCRIPTION,
@@ -58,7 +61,7 @@ class EndpointRoutes:
         )
         details = Route(
             "/api/view/endpoint",
-            self._describe,
+            lambda request: self._describe(request.query_params),
             "One endpoint over time, where its time goes, its calls and its findings",
             Answer("The endpoint.", Endpoint),
             description=f"{_DESCRIPTION} {_WITH_COUNTS}",
@@ -68,27 +71,27 @@ class EndpointRoutes:
         )
         return [listing, details]
 
-    def _list(self, request: Request) -> Response:
+    def _list(self, given: QueryParams) -> Response:
         from spanproof.serve.views.endpoints.listing import EndpointList  # slow to import
 
-        return self._answer(request, lambda survey: EndpointList(survey, self._samples).describe())
+        return self._answer(given, lambda survey: EndpointList(survey, self._samples).describe())
 
-    def _describe(self, request: Request) -> Response:
+    def _describe(self, given: QueryParams) -> Response:
         from spanproof.serve.views.endpoints import details  # slow to import
 
-        service, operation = (read_text(request.query, each.name) for each in _NAME)
+        service, operation = (read_text(given, each.name) for each in _NAME)
         if not service or not operation:
             raise UsageError(f"the parameter {'operation' if service else 'service'} is required")
         shared = (service, operation), self._samples
-        if wants_only_counts(request.query):
-            return self._answer(request, lambda survey: details.count_endpoint(survey, *shared))
+        if wants_only_counts(given):
+            return self._answer(given, lambda survey: details.count_endpoint(survey, *shared))
         arguments = *shared, self._finder, self._faults
-        return self._answer(request, lambda survey: details.describe_endpoint(survey, *arguments))
+        return self._answer(given, lambda survey: details.describe_endpoint(survey, *arguments))
 
     def _answer(
-        self, request: Request, describe: Callable[[Survey], Endpoints | Endpoint | None]
+        self, given: QueryParams, describe: Callable[[Survey], Endpoints | Endpoint | None]
     ) -> Response:
-        question, index = read_question(request.query), self._index
+        question, index = read_question(given), self._index
         try:
             query = COUNTING.submit(index.retry, lambda: describe(Survey(index, question)))
             document = query.result()

@@ -14,6 +14,7 @@ from tempfile import TemporaryDirectory
 from typing import Final
 
 import numpy as np
+from starlette.responses import Response
 
 from spanproof.errors import LimitError, NotATraceError, TraceError
 from spanproof.findings.durations import plural
@@ -33,7 +34,7 @@ from spanproof.serve.judge.window import WEIGHT_MAX
 from spanproof.serve.limits import Limits
 from spanproof.serve.views.importing.ids import make_storable
 from spanproof.serve.views.importing.route import Converted
-from spanproof.serve.web import Response, error_response
+from spanproof.serve.web import error_response
 from spanproof.table import Table
 from spanproof.table.mixed import Mixed
 

@@ -6,6 +6,9 @@ import re
 from collections import deque
 from typing import Final, NamedTuple
 
+from starlette.requests import Request
+from starlette.responses import Response
+
 from spanproof.findings.printable import printable
 from spanproof.page.documents.search import Imported
 from spanproof.serve.api.parameters import read_text
@@ -19,7 +22,7 @@ from spanproof.serve.routing import (
     Parameter,
     Route,
 )
-from spanproof.serve.web import Request, Response, error_response, json_response
+from spanproof.serve.web import error_response, json_response
 from spanproof.serve.workers import WorkerError, Workers
 
 SECONDS_MAX: Final = 120
@@ -77,7 +80,7 @@ class ImportRoute:
 
     def _import(self, request: Request) -> Response:
         name = read_name(request)
-        converted = convert(name, request.body, self._receiver.limits, self._workers)
+        converted = convert(name, request.state.body, self._receiver.limits, self._workers)
         if isinstance(converted, Response):
             return converted
         if stop := self.store(name, converted):
@@ -90,7 +93,7 @@ class ImportRoute:
 
 def read_name(request: Request) -> str:
     """The file's name without its folders."""
-    return printable(re.split(r"[/\\]", read_text(request.query, NAME.name))[-1]) or "file"
+    return printable(re.split(r"[/\\]", read_text(request.query_params, NAME.name))[-1]) or "file"
 
 
 def convert(name: str, content: bytes, limits: Limits, workers: Workers) -> Converted | Response:

@@ -13,6 +13,8 @@ from itertools import compress
 from typing import Final
 
 import numpy as np
+from starlette.requests import Request
+from starlette.responses import Response
 
 from spanproof.errors import UsageError
 from spanproof.findings.credentials import HIDDEN
@@ -29,7 +31,7 @@ from spanproof.serve.query.language import find_field, parse_query
 from spanproof.serve.query.signals import ALL_TIME, SignalReader, read_metrics
 from spanproof.serve.query.terms import match_points, match_service
 from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
-from spanproof.serve.web import Request, Response, json_response
+from spanproof.serve.web import json_response
 from spanproof.table import views
 from spanproof.table.metrics import POINTS, Metrics
 from spanproof.vocabulary.attributes import SERVICE_NAME
@@ -84,20 +86,20 @@ class MetricRoutes:
         return [listing, chart]
 
     def _list(self, request: Request) -> Response:
-        parameters.refuse_repeats(request.query)
-        period = parameters.read_period(request.query)
-        service = parameters.read_text(request.query, "service")
+        parameters.refuse_repeats(request.query_params)
+        period = parameters.read_period(request.query_params)
+        service = parameters.read_text(request.query_params, "service")
         metrics, notes = self._read(period, 0, "", service, LIST_SECONDS)
         return json_response(list_metrics(metrics, notes))
 
     def _draw(self, request: Request) -> Response:
-        given = request.query
+        given = request.query_params
         parameters.refuse_repeats(given, "by")
         if not (name := parameters.read_text(given, "name")):
             raise UsageError("the parameter name is required")
-        if len(given.get("by", ())) > KEYS_MAX:
+        if len(given.getlist("by")) > KEYS_MAX:
             raise UsageError(f"give the parameter by at most {KEYS_MAX} times")
-        keys = [SERVICE_NAME if find_field(key, "metrics") else key for key in given.get("by", ())]
+        keys = [SERVICE_NAME if find_field(key, "metrics") else key for key in given.getlist("by")]
         choices = Choices(
             parameters.read_period(given),
             partial(match_points, parse_query(parameters.read_text(given, "q"), "metrics")),

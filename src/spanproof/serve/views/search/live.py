@@ -16,6 +16,9 @@ from functools import cache, partial
 from typing import Final, NamedTuple
 
 import numpy as np
+from starlette.datastructures import QueryParams
+from starlette.requests import Request
+from starlette.responses import Response
 
 from spanproof.arrays import Mask
 from spanproof.errors import UsageError
@@ -30,7 +33,7 @@ from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
 from spanproof.serve.views.search.hits import Faults, describe_hits
 from spanproof.serve.views.search.matches import take_step
 from spanproof.serve.views.search.route import FILTERS, STEP_SECONDS
-from spanproof.serve.web import Request, Response, json_response
+from spanproof.serve.web import json_response
 from spanproof.vocabulary.otlp import SpanKind
 
 REQUESTS_MAX: Final = 200
@@ -39,7 +42,7 @@ ENTRY_WAIT_SECONDS: Final = 10  # two batches of an SDK with its default setting
 SPAN_WAIT_SECONDS: Final = 60
 _EARLIER_SPANS: Final = 500_000  # among which the beginning of a new span's trace is looked for
 _CURSOR: Final = "^[0-9]{1,19}-[0-9]{1,19}-[0-9]{1,19}$"
-_UNFILTERED: Final = read_view_search({})
+_UNFILTERED: Final = read_view_search(QueryParams())
 _DESCRIPTION: Final = (
     f"Without `after`, the newest {REQUESTS_MAX} traces; with it, those that are new since that"
     " answer. Each trace is listed once, when its root has arrived and it matches as in"
@@ -86,7 +89,10 @@ class LiveRoute:
         return [route]
 
     def _answer(self, request: Request) -> Response:
-        search, text = read_view_search(request.query), read_text(request.query, "after")
+        search, text = (
+            read_view_search(request.query_params),
+            read_text(request.query_params, "after"),
+        )
         if text and not re.fullmatch(_CURSOR, text):
             raise UsageError("malformed parameter after: expected the cursor of an earlier answer")
         after = _Cursor(*map(int, text.split("-"))) if text else None

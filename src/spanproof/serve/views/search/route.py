@@ -12,6 +12,8 @@ from functools import cache, partial
 from typing import Final
 
 import numpy as np
+from starlette.requests import Request
+from starlette.responses import Response
 
 from spanproof.errors import UsageError
 from spanproof.findings.durations import plural
@@ -24,7 +26,7 @@ from spanproof.serve.query.spans import StoredSpans
 from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
 from spanproof.serve.views.search.hits import Faults, describe_hits
 from spanproof.serve.views.search.matches import take_step
-from spanproof.serve.web import Request, Response, error_response, json_response
+from spanproof.serve.web import error_response, json_response
 from spanproof.table.hashes import hash_columns
 from spanproof.table.schema import TIME_MAX
 
@@ -89,7 +91,7 @@ class SearchRoute:
         return [route]
 
     def _answer(self, request: Request) -> Response:
-        search = read_view_search(request.query)
+        search = read_view_search(request.query_params)
         try:
             return json_response(self._stored.index.retry(lambda: self._search(search)))
         except UsageError as error:

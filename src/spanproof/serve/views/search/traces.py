@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 from msgspec.structs import replace
+from starlette.datastructures import QueryParams
 
 from spanproof.arrays import Int64
 from spanproof.calls.labels import label_alone
@@ -14,7 +15,7 @@ from spanproof.formats.store.reader import StoreReader
 from spanproof.order.names import Names
 from spanproof.page.documents.search import TraceSummary
 from spanproof.recording import Recording
-from spanproof.serve.api.parameters import SUMMARIES_MAX, Parameters, read_text, read_trace_ids
+from spanproof.serve.api.parameters import SUMMARIES_MAX, read_text, read_trace_ids
 from spanproof.serve.api.schemas import TRACE_ID, list_of, one_of
 from spanproof.serve.query.examples import read_recording
 from spanproof.serve.query.signals import SignalReader
@@ -30,7 +31,7 @@ def list_summary_routes(reader: StoreReader) -> list[Route]:
     ids = list_of(TRACE_ID) | {"maxItems": SUMMARIES_MAX}
     route = Route(
         "/api/view/summaries",
-        lambda request: json_response(_summarize(reader, request.query)),
+        lambda request: json_response(_summarize(reader, request.query_params)),
         "The spans, services, errors and length of some traces",
         Answer("In the order asked for; null where no span was found.", list[TraceSummary | None]),
         parameters=[
@@ -42,7 +43,7 @@ def list_summary_routes(reader: StoreReader) -> list[Route]:
     return [route]
 
 
-def _summarize(reader: StoreReader, given: Parameters) -> list[TraceSummary | None]:
+def _summarize(reader: StoreReader, given: QueryParams) -> list[TraceSummary | None]:
     trace_ids, count = read_trace_ids(given), read_text(given, "count")
     if count not in ("", "logs"):
         raise UsageError("malformed parameter count: expected logs")

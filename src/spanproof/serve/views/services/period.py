@@ -6,11 +6,12 @@ from contextlib import suppress
 from typing import Final, NamedTuple
 
 import numpy as np
+from starlette.datastructures import QueryParams
 
 from spanproof.errors import TraceError, UsageError
 from spanproof.findings.printable import printable
 from spanproof.formats.timestamps import go_duration_ns
-from spanproof.serve.api.parameters import Parameters, read_text, read_view_search
+from spanproof.serve.api.parameters import read_period, read_text, refuse_repeats
 from spanproof.serve.api.schemas import DURATION, PERIOD, one_of
 from spanproof.serve.query.columns import NO_PARENT, SpanColumns
 from spanproof.serve.query.index import SpanIndex
@@ -46,16 +47,17 @@ class Question(NamedTuple):
     lookback_ns: int = 0
 
 
-def read_question(given: Parameters) -> Question:
+def read_question(given: QueryParams) -> Question:
     """Raises UsageError."""
     lookback = read_text(given, "lookback")
-    if bounds := {name: given[name] for name in ("start", "end") if read_text(given, name)}:
+    if bounds := [name for name in ("start", "end") if read_text(given, name)]:
         if lookback:
             raise UsageError("lookback cannot be combined with start or end")
-        times = read_view_search(bounds).query
-        if times.since == times.until:
+        refuse_repeats(given, *(name for name in given if name not in bounds))
+        since, until = read_period(given)
+        if since == until:
             raise UsageError("the period is empty")
-        return Question(times.since, times.until)
+        return Question(since, until)
     if lookback == "all":
         return Question()
     with suppress(TraceError):
@@ -67,7 +69,7 @@ def read_question(given: Parameters) -> Question:
     )
 
 
-def wants_only_counts(given: Parameters) -> bool:
+def wants_only_counts(given: QueryParams) -> bool:
     """Raises UsageError."""
     if (part := read_text(given, PART.name)) not in ("", "counts"):
         raise UsageError(f'malformed parameter part "{printable(part, 80)}": expected counts')

@@ -6,6 +6,9 @@ import threading
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from starlette.requests import Request
+from starlette.responses import Response
+
 from spanproof.errors import LimitError, UsageError
 from spanproof.formats.store.reader import StoreReader
 from spanproof.page.documents.findings import Location
@@ -23,7 +26,7 @@ from spanproof.serve.views.services.period import (
 from spanproof.serve.views.services.preparing import prepare_counts, rehearse
 from spanproof.serve.views.services.sample import SampleReader
 from spanproof.serve.views.services.survey import COUNTING, TOO_MANY, Survey
-from spanproof.serve.web import Request, Response, error_response, json_response
+from spanproof.serve.web import error_response, json_response
 from spanproof.serve.why.task import ITEMS_MAX, Task
 from spanproof.serve.workers import WorkerError, Workers
 
@@ -83,7 +86,10 @@ class ServicesRoute:
     def _answer(self, request: Request) -> Response:
         from spanproof.page.services import describe_services  # slow to import
 
-        question, has_paths = read_question(request.query), not wants_only_counts(request.query)
+        question, has_paths = (
+            read_question(request.query_params),
+            not wants_only_counts(request.query_params),
+        )
         try:
             summary = self._look_up(question, has_paths=has_paths)
         except WorkerError as error:

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import numpy as np
+from starlette.responses import Response
 
 from spanproof.errors import LimitError, TraceError, UsageError
 from spanproof.formats.store.reader import StoreReader
 from spanproof.serve.decoding import decode_messages, explain_failure
 from spanproof.serve.query.traces import fetch_traces
-from spanproof.serve.web import Response
 from spanproof.serve.why.task import Task
 from spanproof.topics.speed.critical.overview import Overview, analyse_overview
 
