@@ -29,7 +29,7 @@ class Score(NamedTuple):
 
 def score_incident(seed: int) -> Score:
     case = make_incident(seed)
-    return score(case, spanproof.why(before=case.before, during=case.during, names=False))
+    return score(case, spanproof.why(before=case.before, during=case.during, config=False))
 
 
 def score(case: Case, answer: Diagnosis) -> Score:
@@ -46,7 +46,7 @@ def score(case: Case, answer: Diagnosis) -> Score:
 
 def blames_in_quiet(seed: int) -> bool:
     case = make_quiet(seed)
-    answer = spanproof.why(before=case.before, during=case.during, names=False)
+    answer = spanproof.why(before=case.before, during=case.during, config=False)
     return any(suspect.service is not None for suspect in answer.suspects)
 
 
@@ -58,7 +58,7 @@ def score_real() -> Counter[str]:
             SECOND_SYSTEM / f"recorded/{case['case']}-{period}.pb.zst"
             for period in ("before", "during")
         )
-        answer = spanproof.why(before=before, during=during, names=False)
+        answer = spanproof.why(before=before, during=during, config=False)
         if case["fault"] == "none":
             counts.update(quiet=1, alarms=any(each.service for each in answer.suspects))
             continue
@@ -92,7 +92,9 @@ def _is_place(case: Case, cause: Cause, suspect: Suspect) -> bool:
 
 def _list_labels(case: Case, cause: Cause) -> set[str]:
     """What `why` calls the spans with the cause's name: a query has its statement, for instance."""
-    recording = spanproof.Recording(spanproof.Mixed.concat([case.before, case.during]), names=False)
+    recording = spanproof.Recording(
+        spanproof.Mixed.concat([case.before, case.during]), config=False
+    )
     identity, names = recording.identity, recording.call_attributes.name
     service = identity.service_names.index(cause.service)
     rows = (names.matches(cause.operation.__eq__) & (identity.service == service)).nonzero()[0]

@@ -70,7 +70,7 @@ def measure_recorded(_n_spans: int, _repeats: int) -> None:
         for case in cases:
             paths = [str(folder / case["case"] / each / files) for each in ("before", "during")]
             given = {"before": paths[0], "during": paths[1]} if is_divided else {"source": paths}
-            answer = spanproof.why(**given, names=False)
+            answer = spanproof.why(**given, config=False)
             named = [suspect.service for suspect in answer.suspects]
             if case["fault"] == "none":
                 counts.update(quiet=1, alarms=answer.changed)

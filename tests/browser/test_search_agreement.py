@@ -208,7 +208,7 @@ def test_everyday_searches_find_the_shops_traces(shop):
 
 
 def assert_names_are_found(ask, source):
-    for name in collect_names(Recording(source, names=False)):
+    for name in collect_names(Recording(source, config=False)):
         for query in ({"q": f"name={quote(name)}"}, {"q": quote(name)}, {"operation": name}):
             own, live = (
                 {hit["trace_id"] for hit in hits} for hits in ask("hits", urlencode(query))

@@ -26,7 +26,7 @@ WORDS = ["".join(letters) for letters in product("klmn", repeat=3)]
 
 
 def labels(*spans: Span) -> list[str]:
-    found = Recording(build(traced(spans)), names=False).labels
+    found = Recording(build(traced(spans)), config=False).labels
     return [found.of(row) for row in range(len(spans))]
 
 

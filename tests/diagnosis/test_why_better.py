@@ -18,7 +18,7 @@ AUDIT = {"db.system": "postgresql", "db.statement": "INSERT INTO audit (who) VAL
 
 
 def compare(before, during):
-    return spanproof.why(before=before, during=during, names=False)
+    return spanproof.why(before=before, during=during, config=False)
 
 
 def heal(fault):

@@ -78,7 +78,7 @@ def test_a_rare_long_delay_outranks_a_frequent_short_one():
         for later in (each for each in bad.spans if each.trace == span.trace):
             later.start += 2 * S * (later.start > span.start)
             later.end += 2 * S * (later.end > span.start)
-    report = spanproof.why(before=good.table, during=bad.table, names=False)
+    report = spanproof.why(before=good.table, during=bad.table, config=False)
     assert [suspect.service for suspect in report.suspects] == ["cart", "web"]
     assert report.suspects[0].evidence[0].surprise < report.suspects[1].evidence[0].surprise
 
@@ -113,7 +113,7 @@ def test_full_memory_without_harm_is_a_note():
 def test_a_message_without_a_span_is_compared_by_service():
     good, bad = Period(1), Period(2, messages={"stock-1": "no shelf {}"})
     before, during = (each.mixed(with_context=False) for each in (good, bad))
-    report = spanproof.why(before=before, during=during, names=False)
+    report = spanproof.why(before=before, during=during, config=False)
     assert place(report) == ("stock", "stock-1", None, "log")
 
 
@@ -187,14 +187,14 @@ def test_a_clock_that_is_set_makes_no_queue():
     good, bad = Period(1), Period(2)
     for span in [span for span in bad.spans if span.on.service == "mail"][40:]:
         span.start, span.end = span.start + 2 * S, span.end + 2 * S
-    assert not spanproof.why(before=good.table, during=bad.table, names=False).changed
+    assert not spanproof.why(before=good.table, during=bad.table, config=False).changed
 
 
 def test_a_lost_answer_is_not_its_caller_s_time():
     good, bad = Period(1), Period(2, slow={"stock-1": 80 * MS})
     lost = {id(span) for span in [span for span in bad.spans if span.name == STOCK[2]][::7]}
     bad.spans = [span for span in bad.spans if id(span) not in lost]
-    report = spanproof.why(before=good.table, during=bad.table, names=False)
+    report = spanproof.why(before=good.table, during=bad.table, config=False)
     assert [suspect.service for suspect in report.suspects] == ["stock"]
 
 
@@ -209,7 +209,7 @@ def test_a_wrapper_beside_its_call_is_not_blamed():
             world.span(shop, "GET /items", SERVER, at + 2 * MS, end - MS, call)
         return world.table
 
-    report = spanproof.why(before=record(20 * MS), during=record(200 * MS), names=False)
+    report = spanproof.why(before=record(20 * MS), during=record(200 * MS), config=False)
     assert [suspect.service for suspect in report.suspects] == ["shop"]
     assert report.symptom.operation == "GET /items"
 
@@ -217,7 +217,7 @@ def test_a_wrapper_beside_its_call_is_not_blamed():
 @pytest.mark.parametrize(("n_before", "n_during"), [(120, 6), (6, 120), (120, 0), (0, 0)])
 def test_too_few_requests_are_no_pass(n_before, n_during):
     before, during = Period(1, n_before).mixed(), Period(2, n_during).mixed()
-    report = spanproof.why(before=before, during=during, names=False)
+    report = spanproof.why(before=before, during=during, config=False)
     assert (report.changed, report.exit_status) == (False, 3)
     assert "at least 10 are needed" in report.too_few
 
@@ -229,7 +229,7 @@ def test_requests_without_a_baseline_are_no_pass():
 
 def test_the_table_has_each_operation_s_figures():
     bad = Period(2, slow={"cart-2": 40 * MS, "cart-1": 40 * MS}, failing={"stock-1": 0.2})
-    report = spanproof.why(before=Period(1).table, during=bad.table, names=False)
+    report = spanproof.why(before=Period(1).table, during=bad.table, config=False)
     rows = {row.operation: row for row in report.operations}
     spans = [span for span in bad.spans if span.name == "GET /cart/items"]
     durations = sorted(span.end - span.start for span in spans)
@@ -241,6 +241,6 @@ def test_the_table_has_each_operation_s_figures():
 
 def test_the_frames_add_up_to_the_mean_request():
     bad = Period(2, slow={"stock-1": 40 * MS}, offsets={"cart-1": S})
-    report = spanproof.why(before=Period(1).table, during=bad.table, names=False)
+    report = spanproof.why(before=Period(1).table, during=bad.table, config=False)
     mean_ns = sum(span.end - span.start for span in bad.spans if not span.parent) / bad.n
     assert sum(frame.own_during_ns for frame in report.frames) == pytest.approx(mean_ns, abs=100)

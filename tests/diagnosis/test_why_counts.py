@@ -43,12 +43,12 @@ def record(*requests, route="/users", query_ns=MS, failing=(), refused=()):
 
 
 def gate(before, during):
-    return spanproof.why(before=before, during=during, counts=True, names=False)
+    return spanproof.why(before=before, during=during, counts=True, config=False)
 
 
 def compare(before, during, **more):
     before, during = record(*[before] * 15), record(*[during] * 15, **more)
-    return spanproof.why(before=before, during=during, names=False)
+    return spanproof.why(before=before, during=during, config=False)
 
 
 @pytest.mark.parametrize(
@@ -148,7 +148,7 @@ def test_a_finding_outlasts_a_change_of_its_query():
 
 def test_the_gate_needs_two_periods():
     with pytest.raises(UsageError, match="does not search"):
-        spanproof.why(record([USERS]), counts=True, names=False)
+        spanproof.why(record([USERS]), counts=True, config=False)
 
 
 def test_in_markdown_a_route_s_name_stays_text():
@@ -190,7 +190,7 @@ def test_a_rewritten_query_that_is_much_slower_is_a_suspect():
 def test_a_new_query_is_not_charged_with_the_time_of_an_old_one():
     slow = [USERS] * 3
     before, during = record(*[slow] * 30), record(*[[*slow, AUDIT]] * 30, query_ns=30 * MS)
-    first = spanproof.why(before=before, during=during, names=False).suspects[0]
+    first = spanproof.why(before=before, during=during, config=False).suspects[0]
     assert first.kind == "own_time"
 
 
@@ -217,7 +217,7 @@ def test_outside_the_gate_a_query_that_vanished_is_a_suspect():
 def test_releases_of_real_applications(better, worse, words):
     better, worse = (shared(f"field/real-python/{name}.pb.gz") for name in (better, worse))
     for counts in (False, True):
-        report = spanproof.why(before=better, during=worse, counts=counts, names=False)
+        report = spanproof.why(before=better, during=worse, counts=counts, config=False)
         assert (report.suspects[0].kind, words in report.routes[0].text) == ("calls", True)
-        report = spanproof.why(before=worse, during=better, counts=counts, names=False)
+        report = spanproof.why(before=worse, during=better, counts=counts, config=False)
         assert (report.exit_status, "improved" in report.headline) == (0, True)

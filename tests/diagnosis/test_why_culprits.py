@@ -121,7 +121,7 @@ def test_a_parameter_that_may_be_private_is_not_named(query):
     during = Shop(2, heavy_share=0.5)
     for span in (each for each in during.spans if each.attributes.get("url.query") == "limit=4000"):
         span.attributes["url.query"] = query
-    report = spanproof.why(before=Shop(1).table, during=during.table, names=False)
+    report = spanproof.why(before=Shop(1).table, during=during.table, config=False)
     assert report.suspects[0].summary.endswith("(with tenant.id=globex)")
 
 
@@ -138,7 +138,7 @@ def test_a_write_that_a_release_adds_is_no_cache_miss():
             read.parent,
             attributes=attributes,
         )
-    report = spanproof.why(before=Shop(1, hit_rate=1).table, during=during.table, names=False)
+    report = spanproof.why(before=Shop(1, hit_rate=1).table, during=during.table, config=False)
     assert "now calls SET ? on redis" in report.headline
 
 
@@ -162,7 +162,7 @@ def record_retries(behind_ns=0, slow_ns=0, n_workers=1):
 
 
 def test_retries_that_alone_keep_a_service_overloaded_are_the_cause():
-    report = spanproof.why(before=record_retries(), during=record_retries(4 * S), names=False)
+    report = spanproof.why(before=record_retries(), during=record_retries(4 * S), config=False)
     assert [each.service for each in report.suspects] == ["shop"], report
     assert "retries calls to pricing, with 6.0 attempts for each" in report.headline
     assert report.headline.endswith("; without the retries, pricing would keep up")
@@ -171,7 +171,7 @@ def test_retries_that_alone_keep_a_service_overloaded_are_the_cause():
 
 def test_retries_of_a_service_that_is_slow_by_itself_only_add_to_it():
     before, during = (record_retries(slow_ns=ns, n_workers=99) for ns in (0, S))
-    report = spanproof.why(before=before, during=during, names=False)
+    report = spanproof.why(before=before, during=during, config=False)
     assert [each.service for each in report.suspects] == ["pricing"], report
     assert report.headline.endswith("meanwhile shop retries, with 6.0 attempts for each call")
 
@@ -198,7 +198,7 @@ def test_a_program_that_floods_a_service_beside_its_users_is_named(users, first)
                     call.error = ""
         return world.table
 
-    report = spanproof.why(before=record(40), during=record(1000), names=False)
+    report = spanproof.why(before=record(40), during=record(1000), config=False)
     assert [each.service for each in report.suspects] == [first], report
 
 
@@ -218,7 +218,7 @@ def test_a_statement_that_waits_first_does_not_hold_the_lock():
             world.span(app, "query", CLIENT, at, end, root, attributes=attributes)
         return world.table
 
-    report = spanproof.why(before=record(False), during=record(True), names=False)
+    report = spanproof.why(before=record(False), during=record(True), config=False)
     assert "waits for a lock whose holder has no span" in report.headline
 
 
@@ -270,7 +270,7 @@ def test_a_different_mix_behind_a_proxy_blames_no_service():
 def test_a_fault_shows_through_a_sampler_that_prefers_slow_traces():
     during = Shop(2, orders_ns=300 * MS)
     during.keep(lambda root: root.end - root.start > 200 * MS or root.trace[0] < 30)
-    report = spanproof.why(before=Shop(1).table, during=during.table, names=False)
+    report = spanproof.why(before=Shop(1).table, during=during.table, config=False)
     assert report.suspects[0].operation.startswith("SELECT id, total")
 
 
@@ -289,7 +289,7 @@ def test_a_sampler_that_keeps_all_failures_and_fewer_successes(is_declared, fail
         return world.table.with_columns("spans", {"trace_state": views.strings(states)})
 
     before, during = record(0.03, "8", 1 / 2), record(failing, "f", 1 / 16)
-    report = spanproof.why(before=before, during=during, names=False)
+    report = spanproof.why(before=before, during=during, config=False)
     assert report.exit_status == status, report
     assert "sampling" in report.notes[0]
 
@@ -300,7 +300,7 @@ def record_ten_services(n, factor):
         at, slower = T0 + nth * S, factor if nth >= 0.6 * n else 1
         end = at + int((nth % 10 + 1) * 10 * MS * slower * world.chance.uniform(0.9, 1.1))
         world.span(host(f"service-{nth % 10}"), "GET /", SERVER, at, end)
-    return spanproof.why(world.table, names=False)
+    return spanproof.why(world.table, config=False)
 
 
 @pytest.mark.parametrize(("n", "factor", "status"), [(120, 4, 1), (120, 1, 0)])
@@ -314,7 +314,7 @@ def test_where_no_test_could_be_significant_the_answer_is_unknown():
     world = World()
     for at in range(T0, T0 + 22 * S, S):
         world.span(host("web"), "GET /", SERVER, at, at + world.chance.randint(9, 11) * MS)
-    report = spanproof.why(world.table, names=False)
+    report = spanproof.why(world.table, config=False)
     assert (report.exit_status, report.too_few) == (
         3,
         "no test of these 22 requests could be significant",

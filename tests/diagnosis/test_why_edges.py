@@ -36,7 +36,7 @@ def why(request, n=200):
     for is_during, world in enumerate(worlds):
         for nth in range(n):
             request(world, T0 + (is_during * n + nth) * 10 * S, is_during)
-    return spanproof.why(before=worlds[0].table, during=worlds[1].table, names=False)
+    return spanproof.why(before=worlds[0].table, during=worlds[1].table, config=False)
 
 
 def test_a_program_that_calls_no_other():
@@ -103,7 +103,7 @@ def test_one_pause_is_a_note():
     good, bad = Period(1), Period(2)
     for span in [span for span in bad.spans if span.name == "GET /cart"][50:53]:
         span.end += 9 * S
-    report = spanproof.why(before=good.table, during=bad.table, names=False)
+    report = spanproof.why(before=good.table, during=bad.table, config=False)
     assert not report.changed
     assert report.notes[0].startswith("3 requests took over 10 times as long")
 
@@ -159,7 +159,7 @@ def test_lost_context_is_not_a_dead_service():
             span.parent, span.trace = None, bad.chance.randbytes(16)
         elif span.name == "SELECT":
             span.trace = span.parent.trace
-    report = spanproof.why(before=good.table, during=bad.table, names=False)
+    report = spanproof.why(before=good.table, during=bad.table, config=False)
     assert "lose their trace context" in report.suspects[0].summary
 
 
@@ -189,7 +189,7 @@ def test_errors_whose_messages_never_repeat(with_context):
         if span.name == "GET /stock/items"
     ]
     before, during = (each.mixed(with_context=with_context) for each in (good, bad))
-    (suspect,) = spanproof.why(before=before, during=during, names=False).suspects
+    (suspect,) = spanproof.why(before=before, during=during, config=False).suspects
     assert (suspect.service, suspect.kind) == ("stock", "log")
 
 
@@ -228,9 +228,9 @@ def test_broken_traces_get_an_answer(seed):
     before, during = (period.mixed() for period in periods)
     whole = spanproof.Mixed.concat([before, during])
     for report in (
-        spanproof.why(before=before, during=during, names=False),
-        spanproof.why(whole, names=False),
-        spanproof.why(whole, by="service.instance.id", names=False),
+        spanproof.why(before=before, during=during, config=False),
+        spanproof.why(whole, config=False),
+        spanproof.why(whole, by="service.instance.id", config=False),
     ):
         assert report.headline in report.text()
         assert report.html()

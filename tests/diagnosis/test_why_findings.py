@@ -35,8 +35,8 @@ def once(_nth):
     return 1
 
 
-def list_causes(during, names=False):
-    report = spanproof.why(before=record(home=once), during=during, names=names)
+def list_causes(during, config=False):
+    report = spanproof.why(before=record(home=once), during=during, config=config)
     return [one.kind for one in report.suspects]
 
 

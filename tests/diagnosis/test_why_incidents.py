@@ -27,7 +27,7 @@ def divide(during):
         start = nth * PAUSE_MS
         entry = script.add(WEB, f"GET {route}", SERVER, start, query_ms + 2, None, attributes)
         script.add(WEB, "SELECT book", CLIENT, start + 1, query_ms, entry, QUERY)
-    telemetry = Telemetry(Recording(script.table, names=False))
+    telemetry = Telemetry(Recording(script.table, config=False))
     middle, end = (T0 + n * PAUSE_MS * MS for n in (N_BEFORE, len(requests)))
     division = telemetry.divide_by_time((T0, middle), (middle, end))
     return telemetry, replace(division, moment_ns=None)

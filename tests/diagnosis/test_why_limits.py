@@ -31,7 +31,7 @@ def test_values_that_were_not_compared_are_no_pass(n_values, status, counts):
         root = serve(world, nth, "/home", customer=spell(nth % n_values))
         query = {"db.system": "postgresql", "db.statement": "SELECT name FROM customer"}
         world.span(APP, "query", CLIENT, root.start, root.start + MS, root, attributes=query)
-    report = spanproof.why(world.table, by="customer", counts=counts, names=False)
+    report = spanproof.why(world.table, by="customer", counts=counts, config=False)
     assert report.exit_status == status
     assert ("10 most frequent of 11 values" in report.headline) is bool(status)
     assert (describe_why(report).outcome == "Not all values were compared") is bool(status)
@@ -51,7 +51,7 @@ def test_one_large_failing_request_does_not_hide_a_failure_of_several(fails):
             world.span(APP, name, INTERNAL, root.start, root.start + MS, root, error=error)
         return world.table
 
-    report = spanproof.why(before=record(False), during=record(True), names=False)
+    report = spanproof.why(before=record(False), during=record(True), config=False)
     assert report.changed is fails
 
 
@@ -63,8 +63,8 @@ def test_a_new_status_is_found_beside_many_usual_ones(n_usual):
             serve(world, nth, "/home", **{"http.response.status_code": status})
         return world.table
 
-    assert not spanproof.why(before=record(200), during=record(200), names=False).changed
-    report = spanproof.why(before=record(200), during=record(429), names=False)
+    assert not spanproof.why(before=record(200), during=record(200), config=False).changed
+    report = spanproof.why(before=record(200), during=record(429), config=False)
     assert "HTTP 429" in report.headline
 
 
@@ -81,7 +81,7 @@ def test_a_new_finding_is_not_hidden_behind_known_ones(n_known):
                 world.span(APP, "query", CLIENT, start, start + 6 * MS, root, attributes=query)
         return world.table
 
-    report = spanproof.why(before=record(1), during=record(30), counts=True, names=False)
+    report = spanproof.why(before=record(1), during=record(30), counts=True, config=False)
     assert [line.code for line in report.appeared if "n_plus" in line.code] == [
         "pattern.n_plus_one"
     ]

@@ -19,7 +19,7 @@ NOON = 1_772_366_400 * S  # 2026-03-01T12:00:00Z
 
 
 def why(source, **question):
-    return spanproof.why(source, names=False, **question)
+    return spanproof.why(source, config=False, **question)
 
 
 @pytest.mark.parametrize(
@@ -83,8 +83,8 @@ def test_without_a_value_the_worst_one_is_found():
 
 def test_equal_ids_in_two_inputs_stay_apart():
     before, during = Period(1).mixed(), Period(1, messages={"stock-1": "no"}).mixed()
-    assert spanproof.why(before=before, during=before, names=False).exit_status == 0
-    report = spanproof.why(before=before, during=during, names=False)
+    assert spanproof.why(before=before, during=before, config=False).exit_status == 0
+    report = spanproof.why(before=before, during=during, config=False)
     assert (report.before.requests, report.during.requests) == (120, 120)
     assert "against 0 of" in report.suspects[0].summary
 
@@ -132,7 +132,7 @@ def test_a_time_of_day_may_lie_before_midnight():
 
 
 def test_a_window_names_the_checks_that_it_skips():
-    window = spanproof.Recording(join((40, {})), names=False, missing="both")
+    window = spanproof.Recording(join((40, {})), config=False, missing="both")
     assert any("only `pattern` was run" in note for note in spanproof.why(window).notes)
 
 

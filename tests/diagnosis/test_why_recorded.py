@@ -19,7 +19,7 @@ RECORDED = ROOT / "examples/shop/recorded"
 
 def compare(fault):
     before, during = (RECORDED / f"{name}.jsonl.gz" for name in ("healthy", fault))
-    return spanproof.why(before=before, during=during, names=False)
+    return spanproof.why(before=before, during=during, config=False)
 
 
 @pytest.mark.parametrize(
@@ -64,7 +64,7 @@ def test_recorded_incidents():
     folder, n_missed, n_alarms = shared("incidents"), 0, 0
     for case in rows_in(folder / "cases.csv"):
         before, during = (folder / case["case"] / name for name in ("before", "during"))
-        report = spanproof.why(before=before, during=during, names=False)
+        report = spanproof.why(before=before, during=during, config=False)
         n_alarms += case["fault"] == "none" and report.changed
         is_named = [each.service for each in report.suspects[:1]] == [case["service"]]
         n_missed += case["fault"] != "none" and not is_named

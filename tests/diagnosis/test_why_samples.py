@@ -78,7 +78,7 @@ def files(save):
 
 
 def why(source=None, memory=MEMORY, **question):
-    return spanproof.why(source, names=False, memory=memory, **question)
+    return spanproof.why(source, config=False, memory=memory, **question)
 
 
 def test_input_that_fits_gives_the_same_bytes(save):

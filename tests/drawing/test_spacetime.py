@@ -328,7 +328,7 @@ def test_wrong_arguments_are_told():
     with pytest.raises(UsageError, match="no axis"):
         draw(CALL, axis="space")
     with pytest.raises(UsageError, match="no trace"):
-        draw(CALL, trace_id="ffff")
+        draw(CALL, trace="ffff")
 
 
 # -- in the report

@@ -241,7 +241,7 @@ def test_files_are_read_in_the_order_given_and_told_in_it():
     names = ["control-good.pb", "control-good.jsonl", "control-good.json"]
     paths = [str(DATA / "malformed" / name) for name in names] * 3
     told = []
-    readings = read_files(paths, How(told=told.append))
+    readings = read_files(paths, How(progress=told.append))
     assert [r.path for r in readings] == paths
     assert [len(r.table) for r in readings] == [3, 6, 3] * 3
     assert told == [f"read {r.path}: {len(r.table)} spans" for r in readings]

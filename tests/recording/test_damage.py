@@ -67,7 +67,7 @@ def test_a_misspelt_word_of_a_history(check):
     folder = ROOT / "examples" / "consistency"
     settings = (folder / "spanproof.toml").read_text().partition("\n")[2]
     settings += 'level = "linearizable"\n'
-    table = spanproof.Recording(folder / "stale-read.jsonl", names=False).spans
+    table = spanproof.Recording(folder / "stale-read.jsonl", config=False).spans
     assert check(table, settings).verdict is Verdict.VIOLATED
     for wrong, damaged in damaged_words(settings):
         report = check(table, damaged)

@@ -32,7 +32,7 @@ def list_names(folder):
 
 
 def check(folder):
-    return spanproof.check(folder, only=["causality"], names=False).verdict
+    return spanproof.check(folder, only=["causality"], config=False).verdict
 
 
 @pytest.mark.parametrize("target", ["../other", ".releases/3"])
@@ -77,7 +77,7 @@ def test_a_folder_that_cannot_be_listed_is_refused(folder, monkeypatch):
 @pytest.mark.parametrize("n_lines", [0, 5000])
 def test_the_events_of_a_cluster_are_found_after_any_text(folder, n_lines):
     (folder / "b.log").write_text(PREAMBLE * n_lines + TWO_LEADERS)
-    assert spanproof.check(folder, names=False).verdict is Verdict.VIOLATED
+    assert spanproof.check(folder, config=False).verdict is Verdict.VIOLATED
 
 
 @pytest.mark.parametrize(
@@ -107,7 +107,7 @@ def test_a_log_whose_only_spans_are_broken_is_no_pass(folder, name, verdict):
 def test_the_advice_on_late_vector_clocks_works(folder):
     (log := folder / "b.log").write_text(PREAMBLE * 5000 + CLOCKS)
     with pytest.raises(TraceError, match="--log-regex"):
-        spanproof.check(log, names=False)
+        spanproof.check(log, config=False)
     pattern = r"(?P<host>\S+) (?P<clock>\{.*\})\n(?P<event>.*)"
     assert len(spanproof.read(log, log_regex=pattern)) == 2
 

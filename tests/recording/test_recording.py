@@ -39,7 +39,7 @@ def test_every_question_is_answered_from_one_reading(step):
         min((DATA / "consistency/told").glob("*.json*")),
     ]
     done = []
-    recording = Recording(paths, told=done.append)
+    recording = Recording(paths, progress=done.append)
     assert done == []
     for name, ask in list(QUESTIONS.items())[::step]:
         assert ask(recording) == ask(paths), name
@@ -77,7 +77,7 @@ def test_settings_that_lie_there_are_for_every_analysis(tmp_path, monkeypatch):
     (tmp_path / "spanproof.toml").write_text('[map]\n"get" = "lock_acquire"\n')
     path = LATE_CLOCK
     assert Recording(path).mentions("lock_acquire")
-    assert not Recording(path, names=False).mentions("lock_acquire")
+    assert not Recording(path, config=False).mentions("lock_acquire")
     assert "lock_acquire" in str(spanproof.draw(path))
 
 
@@ -103,7 +103,7 @@ def test_several_executions_share_one_limit_and_add_up():
 
 def test_a_window_in_memory_is_judged_as_its_files_are():
     paths = [DATA / "otel/synthetic/logs/time-zone.jsonl", DATA / "metrics/two-writers.json"]
-    window = Recording(Mixed.concat(map(spanproof.read_mixed, paths)), names=False)
+    window = Recording(Mixed.concat(map(spanproof.read_mixed, paths)), config=False)
     assert spanproof.check(window).checks == spanproof.check(paths).checks
     assert len(Recording(window.logs).logs) == len(window.logs) > 0
 

@@ -59,14 +59,14 @@ def test_the_nearest_table_applies_alone_and_spanproof_toml_wins():
     assert spanproof.check(WARNS).verdict is Verdict.VIOLATED
     write("../../pyproject.toml", LENIENT)
     assert spanproof.check(WARNS).verdict is Verdict.HOLDS
-    assert spanproof.check(spanproof.Recording(WARNS, names=False)).verdict is Verdict.VIOLATED
+    assert spanproof.check(spanproof.Recording(WARNS, config=False)).verdict is Verdict.VIOLATED
     write("../pyproject.toml", "[tool.spanproof]")
     assert spanproof.check(WARNS).verdict is Verdict.VIOLATED
     write("pyproject.toml", LENIENT)
     assert spanproof.check(WARNS).verdict is Verdict.HOLDS
     write("spanproof.toml", "")
     assert spanproof.check(WARNS).verdict is Verdict.VIOLATED
-    assert spanproof.check(WARNS, names="pyproject.toml").verdict is Verdict.HOLDS
+    assert spanproof.check(WARNS, config="pyproject.toml").verdict is Verdict.HOLDS
 
 
 @pytest.mark.parametrize(

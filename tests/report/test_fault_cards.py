@@ -197,7 +197,7 @@ def test_hostile_names_stay_text_and_can_be_ignored(tmp_path, service, is_named)
         (origin, [other, orphan] if is_named else [orphan]),
     ):
         file.write_text(card.ignore, "utf-8")
-        assert [one.id for one in show(*spans, names=str(file)).document.cards] == [
+        assert [one.id for one in show(*spans, config=str(file)).document.cards] == [
             one.id for one in left
         ]
 

@@ -51,7 +51,7 @@ def list_findings(recording):
 )
 def test_cases_agree_with_the_evidence_and_with_those_of_parts(seed):
     table = make_world(seed).table
-    recording = Recording(table, names=False)
+    recording = Recording(table, config=False)
     whole = list_findings(recording)
     assert whole
     for (one, found), (_named, in_part) in zip(
@@ -69,7 +69,7 @@ def test_cases_agree_with_the_evidence_and_with_those_of_parts(seed):
 
 
 def test_each_repeated_query_and_each_lost_span_is_marked_in_its_own_trace():
-    recording = Recording(RECORDED / "demo.jsonl.gz", names=False)
+    recording = Recording(RECORDED / "demo.jsonl.gz", config=False)
     rows = recording.spans.spans.select(["trace_id", "span_id", "name"]).to_pylist()
     names = {(row["trace_id"].hex(), row["span_id"].hex()): row["name"] for row in rows}
     document, marks, locations = vars(

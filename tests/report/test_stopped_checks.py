@@ -56,7 +56,7 @@ def test_a_check_is_stopped_by_its_budget_only_if_that_runs_out(monkeypatch):
 @pytest.mark.integration
 def test_why_mentions_a_check_that_was_stopped(monkeypatch):
     def list_notes():
-        notes = spanproof.why(before=SPANS, during=SPANS, names=False).notes
+        notes = spanproof.why(before=SPANS, during=SPANS, config=False).notes
         return [note for note in notes if "the check pattern" in note]
 
     assert not list_notes()

@@ -206,7 +206,7 @@ def test_only_none_and_all_read_as_0_and_100_percent():
 
 def compare(before, during):
     paths = (str(SHOP / f"{name}.jsonl.gz") for name in (before, during))
-    return spanproof.why(before=next(paths), during=next(paths), names=False)
+    return spanproof.why(before=next(paths), during=next(paths), config=False)
 
 
 @pytest.mark.integration

@@ -39,7 +39,7 @@ def list_positions(part):
 
 
 def judge_lawfully(source, n_parts, limits):
-    whole = judge(Recording(source, names=False), limits)
+    whole = judge(Recording(source, config=False), limits)
     parts = in_parts(source, n_parts)
     positions = sorted(parts.run(collect(list_positions, add)))
 

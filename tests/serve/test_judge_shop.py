@@ -21,8 +21,10 @@ HISTORIES = "race,deadlock,lock,consistency"
 @cache
 def check(run):
     path = RECORDED / f"{run}.jsonl.gz"
-    report = spanproof.check(path, names=False, limit=10_000)
-    assert Counter(one.code for one in report.findings) == spanproof.check(path, names=False).counts
+    report = spanproof.check(path, config=False, limit=10_000)
+    assert (
+        Counter(one.code for one in report.findings) == spanproof.check(path, config=False).counts
+    )
     return [one for one in report.findings if one.code != "structure.exported_twice"]
 
 

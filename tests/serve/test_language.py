@@ -39,7 +39,7 @@ def decode(requests):
 def find(query, requests, table):
     """The numbers of the matching requests. The test of raw bytes must pass each of them."""
     terms = parse_query(query)
-    rows = RecordingSource(Recording(table, names=False)).select(Query(terms)).tolist()
+    rows = RecordingSource(Recording(table, config=False)).select(Query(terms)).tolist()
     assert all(may_match(terms, requests[row].SerializeToString()) for row in rows), query
     return rows
 

@@ -47,7 +47,7 @@ def test_a_file_is_checked_viewed_and_removed_alone(tmp_path):
         below = f"/files/{file['id']}"
 
         findings = wait_for_findings(server, file)
-        codes = {one.code for one in spanproof.check(SAMPLE, names=False).findings}
+        codes = {one.code for one in spanproof.check(SAMPLE, config=False).findings}
         assert {one["code"] for one in findings} == codes
         muting = f"{below}/api/findings/{findings[0]['fingerprint']}/state?state=muted"
         assert post(server, muting)[1]["state"] == "muted"

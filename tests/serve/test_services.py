@@ -200,7 +200,7 @@ def test_too_many_names_still_count_for_their_service(tmp_path, monkeypatch):
 def test_renaming_by_the_settings_reaches_the_labels_and_is_noted(tmp_path):
     (names := tmp_path / "names.toml").write_text('[map]\n"work" = "lock_acquire"\n')
     make_store(tmp_path / "store", batch([make_span("web", 1, 1)]))
-    document = ask(open_route(tmp_path / "store", items_max=0, names=str(names)))
+    document = ask(open_route(tmp_path / "store", items_max=0, config=str(names)))
     assert count_operations(document) == {"lock_acquire": 1}
     assert "The settings rename" in document.notes[1]
 

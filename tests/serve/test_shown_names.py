@@ -35,7 +35,7 @@ class Searches:
     def __init__(self, store):
         route = SearchRoute(StoredSpans(store.reader, store.index), NoFaults(), float)
         store.site = Site(route.list_routes() + store.api.list_routes())
-        self.store, self.recording = store, Recording([store.directory], names=False)
+        self.store, self.recording = store, Recording([store.directory], config=False)
         self.file, self.ids = RecordingSource(self.recording), Names(self.recording.spans)
 
     def ask_page(self, **query):

@@ -34,7 +34,7 @@ def import_file(content, name="a.json", store=None, **limits):
 
 
 def list_findings(path):
-    return sorted(one.code for one in spanproof.check(path, names=False).findings)
+    return sorted(one.code for one in spanproof.check(path, config=False).findings)
 
 
 @pytest.mark.integration

@@ -23,7 +23,7 @@ def ask(tmp_path):
         store.send(*late, late[0], join(make_span("web", 1, 1, at=NOW + 1), make_span("web", 2, 1)))
 
         def answer(path, find_marks=lambda _id: [], quiet=0):
-            task = Task(directory=tmp_path, names=False, quiet=quiet)
+            task = Task(directory=tmp_path, config=False, quiet=quiet)
             route = trace.TraceRoute(StoredSpans(store.reader, store.index), task, None, find_marks)
             return Site(route.list_routes()).ask("GET", f"/api/view/traces/{path}")
 
@@ -56,7 +56,10 @@ def test_first_digits_give_the_one_trace_that_they_begin(tmp_path):
             request = make_span("web", 1, 1)
             request.resource_spans[0].scope_spans[0].spans[0].trace_id = bytes.fromhex(each)
             store.send(request)
-        stored, task = StoredSpans(store.reader, store.index), Task(directory=tmp_path, names=False)
+        stored, task = (
+            StoredSpans(store.reader, store.index),
+            Task(directory=tmp_path, config=False),
+        )
         store.site = Site(trace.TraceRoute(stored, task, None, lambda _id: []).list_routes())
         for digits, whole in (("ABCDEF012", 0), ("123456781", 2), ("12345678", 3)):
             assert store.get(f"/api/view/traces/{digits}")[1]["traces"][0]["id"] == ids[whole]

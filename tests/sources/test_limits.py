@@ -85,7 +85,7 @@ def test_the_wait_for_tempo_is_announced_and_only_for_recent_times(waits):
     tempo, told = stand_ins.Tempo(make_recent([100, 200])), []
     fetch("tempo", tempo, Filter(until="40s"))
     assert waits == []
-    fetch("tempo", tempo, told=told.append)
+    fetch("tempo", tempo, progress=told.append)
     assert len(waits) == 1
     assert any("s until Tempo can find the newest traces; --until 3" in line for line in told)
 

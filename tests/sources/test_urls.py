@@ -239,7 +239,7 @@ def test_settings_cause_a_request_only_for_a_source_that_is_named(folder):
 def test_a_mistake_in_a_source_is_located(table, message, tmp_path):
     (path := tmp_path / "spanproof.toml").write_text(table)
     with pytest.raises(spanproof.UsageError, match=message):
-        spanproof.remote("prod", names=str(path))
+        spanproof.remote("prod", config=str(path))
 
 
 def test_a_url_that_cannot_be_read_is_left_out_with_keep_going():

@@ -49,7 +49,7 @@ def make_policy(root: Path, fail_on: str | None = None, baseline: str | None = N
 
 def read_traces(source: Path | Table, n_max: int) -> Tests:
     """Return consecutive traces from the middle of a recording, where its faults have begun."""
-    recording = Recording(source, names=False)
+    recording = Recording(source, config=False)
     traces = [trace for trace in recording.iter_traces() if len(trace) <= _SPANS_MAX]
     first = max(len(traces) - n_max, 0) // 2
     return [[_capture(recording, span) for span in trace] for trace in traces[first:][:n_max]]

@@ -191,4 +191,4 @@ class Shop(World):
 def compare(both=None, *, counts=False, **fault):
     """A period with the setting `both`, against one that has the fault too."""
     before, during = Shop(1, **(both or {})), Shop(2, T0 + 40 * S, **(both or {}) | fault)
-    return spanproof.why(before=before.table, during=during.table, counts=counts, names=False)
+    return spanproof.why(before=before.table, during=during.table, counts=counts, config=False)

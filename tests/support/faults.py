@@ -20,7 +20,7 @@ def describe_report(report, recording=None):
 
 def describe(source, *, n_parts=None, **options):
     plan = plan_of(**options)
-    opened = in_parts(source, n_parts) if n_parts else Recording(source, names=False)
+    opened = in_parts(source, n_parts) if n_parts else Recording(source, config=False)
     recording = apply_plan(plan, opened)
     report, findings = assemble(plan, judge(plan, recording))
     if n_parts:

@@ -154,7 +154,7 @@ def _encode_gauge(machine, name, at, value):
 def compare(before=None, *, n=120, **faults):
     """A healthy period, or one with the faults `before`, against one with these faults."""
     good, bad = Period(1, n, **(before or {})), Period(2, n, T0 + 600 * S, **faults)
-    return spanproof.why(before=good.mixed(), during=bad.mixed(), names=False)
+    return spanproof.why(before=good.mixed(), during=bad.mixed(), config=False)
 
 
 def join(*periods):

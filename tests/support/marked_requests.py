@@ -71,7 +71,7 @@ class Window(Script):
         return entry
 
     def open(self):
-        return Recording(self.table, names=False)
+        return Recording(self.table, config=False)
 
     def list_positions(self, position=1):
         return dict.fromkeys((span.trace.hex() for span in self.spans), position)

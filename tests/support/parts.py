@@ -73,31 +73,31 @@ class _Feed:
         return [one for (one,) in readings]
 
 
-def in_parts(source, n_parts, *, names=False, engine=None, **options) -> Parted:
+def in_parts(source, n_parts, *, config=False, engine=None, **options) -> Parted:
     """Paths, a table or a document, cut into so many parts."""
     how = How(**options)
     engine = engine or InProcessEngine()
-    return Parted(engine, _Feed(source, how), names=names, how=how, n_parts=n_parts)
+    return Parted(engine, _Feed(source, how), config=config, how=how, n_parts=n_parts)
 
 
-def plan_of(names=False, **options):
+def plan_of(config=False, **options):
     """The plan of `check` with these options."""
     arguments = spanproof.check.__kwdefaults__ | options
     return make_plan(
-        names, **{k: v for k, v in arguments.items() if k not in ("names", "trace", "draw")}
+        config, **{k: v for k, v in arguments.items() if k not in ("config", "trace", "draw")}
     )
 
 
-def check_in_parts(source, n_parts, *, names=False, reading=None, engine=None, **options):
+def check_in_parts(source, n_parts, *, config=False, reading=None, engine=None, **options):
     """The report of `check` with these options."""
-    parted = in_parts(source, n_parts, names=names, engine=engine, **(reading or {}))
-    return follow_plan(plan_of(names, **options), parted)
+    parted = in_parts(source, n_parts, config=config, engine=engine, **(reading or {}))
+    return follow_plan(plan_of(config, **options), parted)
 
 
-def differences(source, n_parts, *, names=False, reading=None, **options) -> list[str]:
+def differences(source, n_parts, *, config=False, reading=None, **options) -> list[str]:
     """Where the JSON report of `check` on parts is not that of the whole."""
-    whole = spanproof.check(Recording(source, names=names, **(reading or {})), **options)
-    parts = check_in_parts(source, n_parts, names=names, reading=reading, **options)
+    whole = spanproof.check(Recording(source, config=config, **(reading or {})), **options)
+    parts = check_in_parts(source, n_parts, config=config, reading=reading, **options)
     return compare(as_data(whole), as_data(parts))
 
 

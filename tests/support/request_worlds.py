@@ -55,7 +55,7 @@ SPELLINGS = {
 
 
 def recording_of(world, limits=LOW):
-    return spanproof.Recording(world.table, names=False).with_thresholds(limits)
+    return spanproof.Recording(world.table, config=False).with_thresholds(limits)
 
 
 def moved(world, offsets):

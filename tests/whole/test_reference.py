@@ -16,6 +16,8 @@ pytestmark = pytest.mark.integration
 public = import_script("public")
 
 PACKAGE = ROOT / "src/spanproof"
+INTERNALS = ("architecture.md", "decisions.md", "packages.md")
+# The conventions name attributes of spans, which can look like paths of modules.
 MANUAL = [
     ROOT / "README.md",
     *(ROOT / "examples").rglob("*.py"),
@@ -23,8 +25,7 @@ MANUAL = [
     *(
         page
         for page in (ROOT / "docs").rglob("*.md")
-        if page.name
-        not in (*public.PAGES, "architecture.md", "decisions.md", "packages.md")  # internals
+        if page.name not in (*public.PAGES, *INTERNALS, "semantic-conventions.md")
     ),
 ]
 IMPORT = re.compile(r"from (spanproof[\w.]*) import (\([^)]*\)|[\w, ]+)")

@@ -147,7 +147,7 @@ def test_a_stale_read_fails_a_window_if_the_mapping_says_that_values_are_unique(
         'select = { kind = "*", "spanproof.history.id" = "stock" }\n'
         + "".join(f'{key} = "attr:spanproof.history.{name}"\n' for key, name in fields.items())
     )
-    options = {"only": "consistency", "missing": "both", "names": str(tmp_path / "stock.toml")}
+    options = {"only": "consistency", "missing": "both", "config": str(tmp_path / "stock.toml")}
     report = spanproof.check(SHOP / "stale.jsonl.gz", **options)
     assert report.verdict.word == word
     assert ("declare the values unique" in report.text()) == (word == "unknown")

@@ -182,7 +182,7 @@ def _judged(args: argparse.Namespace, summary: Summary) -> Iterator[Judged]:
             from spanproof.recording import Recording
             from spanproof.topics.processes.conformance.recordings import Recordings
 
-            recording = Recording(args.paths, names=args.config, trace=args.trace, **how)
+            recording = Recording(args.paths, config=args.config, trace=args.trace, **how)
             yield from Recordings(judges, mapping, summary).whole(recording)
     _note_ignored(judges, mapping, summary)
 

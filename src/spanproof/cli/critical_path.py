@@ -97,7 +97,7 @@ def run(args: argparse.Namespace) -> int:
             what_if=args.what_if,
             correct_skew=args.correct_skew,
             keep_waits=args.keep_waits,
-            names=args.config,
+            config=args.config,
             **read_scaling(args),
             **how,
         )

@@ -31,7 +31,7 @@ def run(args: argparse.Namespace) -> int:
     options.report_config(args)
     with options.reading(args, *args.paths) as how:
         how["warn"] = None  # the answer names what was skipped
-        read = inputs(args.paths, names=args.config, trace=args.trace, **read_scaling(args), **how)
+        read = inputs(args.paths, config=args.config, trace=args.trace, **read_scaling(args), **how)
     return output.write(
         Answer({"text": lambda: text.inputs(read), "json": lambda: json_report.inputs(read)})
     )

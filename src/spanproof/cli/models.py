@@ -42,7 +42,7 @@ def add_bounds(parser: argparse.ArgumentParser) -> None:
 
 def bounds(args: argparse.Namespace) -> Bounds:
     """What `add_bounds` read, with the progress line."""
-    return Bounds(states=args.max_states, memory=args.max_memory, told=doing)
+    return Bounds(states=args.max_states, memory=args.max_memory, progress=doing)
 
 
 def write_notes(args: argparse.Namespace, notes: Sequence[str]) -> None:

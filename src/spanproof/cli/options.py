@@ -241,7 +241,7 @@ def reading(args: argparse.Namespace, *paths: str) -> Iterator[Options]:
         "log_regex": getattr(args, "log_regex", None),
         "log_map": getattr(args, "log_map", None),
         "where": read_filter(args),
-        "told": doing,
+        "progress": doing,
         "warn": _warn,
     }
     doing("writing the answer")
@@ -254,7 +254,7 @@ def analysing(args: argparse.Namespace, *paths: str) -> Iterator[Callable[..., R
 
     report_config(args)
     with reading(args, *paths) as how:
-        yield partial(Recording, names=args.config, **how)
+        yield partial(Recording, config=args.config, **how)
 
 
 def _warn(sentence: str) -> None:

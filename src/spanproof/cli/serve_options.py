@@ -201,7 +201,7 @@ def read_server_options(args: argparse.Namespace, directory: Path) -> ServerOpti
         retention=retention,
         segment_bytes=args.segment_size,
         judging=None if args.command or args.no_check else judging,
-        names=args.config,
+        config=args.config,
         mode="dev" if args.command else "serve",
     )
 
@@ -212,7 +212,7 @@ def read_judge_options(args: argparse.Namespace) -> JudgeOptions:
 
     with guard_output(args):
         plan = make_plan(args.config, **check.read_plan_options(args))
-    options = JudgeOptions(plan=plan, names=args.config, budget=args.budget or BUDGET)
+    options = JudgeOptions(plan=plan, config=args.config, budget=args.budget or BUDGET)
     if args.quiet_time:
         rootless = max(options.rootless, args.quiet_time)
         options = replace(options, quiet=args.quiet_time, rootless=rootless)

@@ -135,7 +135,7 @@ def bind_sources(args: argparse.Namespace) -> None:
     origins = set()
 
     def bind(path: str) -> Remote:
-        bound = remote(path, headers=headers, timeout=args.http_timeout, names=config)
+        bound = remote(path, headers=headers, timeout=args.http_timeout, config=config)
         assert isinstance(bound, Remote)
         origins.add(bound.url.origin)
         return Remote(replace(bound.url, progress=doing))

@@ -103,7 +103,7 @@ def run(args: argparse.Namespace) -> int:
             window=args.window,
             by=args.by,
             counts=args.counts,
-            names=args.config,
+            config=args.config,
             memory=args.memory,
             **how,
         )

@@ -28,7 +28,7 @@ class Options(TypedDict, total=False):
     - `missing`: the input is a window of a longer run, and spans "before" it, "after" it or on
       "both" sides may be missing. What they can explain is unknown instead of an error.
     - `where`: a `Filter` that selects traces by service, operation and time.
-    - `told`: a function that is called with short progress messages.
+    - `progress`: a function that is called with short progress messages.
     - `warn`: a function that is called with a message for each skipped part of a file.
     """
 
@@ -40,7 +40,7 @@ class Options(TypedDict, total=False):
     sort: bool
     missing: Missing | None
     where: Filter | None
-    told: Callable[[str], None] | None
+    progress: Callable[[str], None] | None
     warn: Callable[[str], None] | None
 
 
@@ -56,7 +56,7 @@ class How:
     sort: bool = False
     missing: Missing | None = None
     where: Filter | None = None
-    told: Callable[[str], None] | None = None
+    progress: Callable[[str], None] | None = None
     warn: Callable[[str], None] | None = None
 
     def __post_init__(self) -> None:
@@ -65,9 +65,9 @@ class How:
                 f"missing cannot be {self.missing!r:.40}", f"choose from {', '.join(SIDES)}"
             )
 
-    def progress(self, what: str) -> None:
-        if self.told is not None:
-            self.told(what)
+    def announce(self, what: str) -> None:
+        if self.progress is not None:
+            self.progress(what)
 
 
 AS_USUAL: Final = How()

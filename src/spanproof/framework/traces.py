@@ -19,7 +19,7 @@ def recording_of(trace: Trace) -> Recording:
     Raises UsageError for a recorder whose spans cannot be read back.
     """
     if isinstance(trace, Recorder):  # its names are those of the conventions
-        return Recording(trace.read_back(), names=False)
+        return Recording(trace.read_back(), config=False)
     return Recording.of(trace)
 
 

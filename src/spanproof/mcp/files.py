@@ -63,7 +63,7 @@ class Files:
     @cached_property
     def _plan(self) -> Plan:
         return make_plan(
-            self.inputs.names,
+            self.inputs.config,
             only=(),
             ignore=(),
             baseline=None,
@@ -79,8 +79,8 @@ class Files:
     @cached_property
     def _recording(self) -> Recording:
         """Never on an engine, which would start processes and write files."""
-        paths, names, _stamps, keep_going = self.inputs
-        recording = Recording(list(paths), names=names, trace=self._trace, keep_going=keep_going)
+        paths, config, _stamps, keep_going = self.inputs
+        recording = Recording(list(paths), config=config, trace=self._trace, keep_going=keep_going)
         if reason := find_reason_to_switch(recording):
             raise LimitError(f"the tools work in memory, but {reason}", hint=_TOO_LARGE)
         return recording

@@ -27,12 +27,12 @@ class Stamp(NamedTuple):
 class Inputs(NamedTuple):
     """Paths that may be read. Equal ones read the same.
 
-    `names` is None if the project has settings, and else False, so that none are sought above it.
+    `config` is None if the project has settings, and else False, so that none are sought above it.
     It is never their path, since settings that are named may import code.
     """
 
     paths: tuple[str, ...]
-    names: Literal[False] | None
+    config: Literal[False] | None
     stamps: tuple[Stamp, ...]
     keep_going: bool = False
 

@@ -149,10 +149,10 @@ class Tools:
         given = call.paths, call.before, call.after
         every = [self._folders.admit(paths) if paths else None for paths in given]
         both, before, after = (list(inputs.paths) if inputs else None for inputs in every)
-        names = next(inputs.names for inputs in every if inputs)
+        config = next(inputs.config for inputs in every if inputs)
         at, window = call.at or None, call.window or None
         compare = partial(why, both, before=before, during=after, at=at, window=window)
-        compare = partial(compare, names=names, keep_going=call.keep_going)
+        compare = partial(compare, config=config, keep_going=call.keep_going)
         can_count = at or before  # counting does not search for the moment
         return describe_why(count_if_too_few(compare) if can_count else compare())
 

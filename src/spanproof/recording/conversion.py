@@ -113,7 +113,7 @@ def convert_files(
     mixed, moved = _rewrite_spans(mixed, name, choices, vouched)
     mixed, dropped = _fit_format(mixed, name)
     notes += (*moved, *dropped)
-    how.progress(f"writing {out}")
+    how.announce(f"writing {out}")
     with written(out) as file:
         notes += write(mixed, name, file)
     gaps = (gap for reading in readings for gap in reading.left_out)

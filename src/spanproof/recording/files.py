@@ -194,7 +194,7 @@ def read_files(paths: Paths, how: How = AS_USUAL, trace: str = "") -> list[Readi
     with closing(attempts):  # not when it is collected, which one of its own threads may do
         for (path, found), result in zip(files, attempts, strict=True):
             if isinstance(result, Reading):
-                how.progress(f"read {path}: {len(result.table):,} spans")
+                how.announce(f"read {path}: {len(result.table):,} spans")
                 results.append(result)
             elif may_skip(result, how, found=found):
                 results.append(result)

@@ -35,7 +35,7 @@ _VOCABULARIES: Final = (
 )  # fmt: skip
 
 
-def read_names(path: str | None = None) -> dict[str, str]:
+def read_names(config: str | None = None) -> dict[str, str]:
     """Read the `[map]` table of a settings file, which maps your names to the conventions' names.
 
     By default the file is `spanproof.toml` in the working directory, or else the nearest
@@ -43,7 +43,7 @@ def read_names(path: str | None = None) -> dict[str, str]:
 
     Raises UsageError, with the file and line, if the file is unreadable or invalid.
     """
-    found = settings(path)
+    found = settings(config)
     names: dict[str, Any] = found.tables.get(_TABLE, {})
     for key, value in names.items():
         if key and value and isinstance(value, str):

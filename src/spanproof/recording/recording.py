@@ -79,7 +79,7 @@ class Recording:
     - a table of any signal, or a `Mixed`, such as one window of a stream;
     - an `Order`, which is used unchanged.
 
-    `names` is the TOML file that maps names and describes histories, or False to use none. The
+    `config` is the TOML file that maps names and describes histories, or False to use none. The
     default is `spanproof.toml` in the working directory, or else `[tool.spanproof]` in the nearest
     `pyproject.toml`. `trace` is a prefix of a trace id, and restricts the recording to the spans
     and log records of that trace.
@@ -95,7 +95,7 @@ class Recording:
         self,
         source: Held,
         *,
-        names: str | Literal[False] | None = None,
+        config: str | Literal[False] | None = None,
         trace: str = "",
         **options: Unpack[Options],
     ) -> None:
@@ -103,7 +103,7 @@ class Recording:
             from spanproof.recording.documents import paths_or_document
 
             source = paths_or_document(source)
-        self.source, self.names = source, names
+        self.source, self.config = source, config
         self.how: How = How(**options)
         given = source if isinstance(source, Order) else None
         self.vouched, self.threads = given.vouched if given else NOTHING, NOTHING_KNOWN
@@ -114,18 +114,18 @@ class Recording:
             raise UsageError("an Order cannot be filtered", "pass its table instead")
         if trace and given:
             raise UsageError("an Order cannot be restricted to one trace", "pass its table instead")
-        read = partial(readings_of, source, names, self.how, trace)
+        read = partial(readings_of, source, config, self.how, trace)
         self._contents = Contents(read, given.identity if given else None)
 
     @staticmethod
     def of(
-        source: Source, names: str | Literal[False] | None = None, /, **options: Unpack[Options]
+        source: Source, config: str | Literal[False] | None = None, /, **options: Unpack[Options]
     ) -> Recording:
         """Internal: the recording that a question is given, or that of its source."""
         if not isinstance(source, Recording):
-            How(**options)  # `names=` is an argument of a recording, and no option of a question
-            return Recording(source, names=names, **options)
-        if names or How(**options) != AS_USUAL:
+            How(**options)  # `config=` is an argument of a recording, and no option of a question
+            return Recording(source, config=config, **options)
+        if config or How(**options) != AS_USUAL:
             raise UsageError("the recording is open already", "give options to Recording(…)")
         return source
 
@@ -158,7 +158,7 @@ class Recording:
         return Context(self.how, self.vouched, self.threads, self.thresholds, []).open(contents)
 
     def _with(self, contents: Contents, vouched: Vouched, threads: Threads) -> Recording:
-        other = Recording(self.source, names=self.names, trace=self.trace)
+        other = Recording(self.source, config=self.config, trace=self.trace)
         other.how, other._contents = self.how, contents
         other.vouched, other.threads, other.thresholds = vouched, threads, self.thresholds
         other.funnels = self.funnels
@@ -229,7 +229,7 @@ class Recording:
 
     def read_by(self, read: Callable[[], list[Reading]]) -> Recording:
         """Internal: the same, with its inputs from this function."""
-        contents = Contents(partial(readings_of, Mixed(), self.names, self.how, self.trace, read))
+        contents = Contents(partial(readings_of, Mixed(), self.config, self.how, self.trace, read))
         return self._with(contents, self.vouched, self.threads)
 
     @property
@@ -361,7 +361,7 @@ class Recording:
         """The happens-before order of `spans`."""
         if isinstance(given := self.source, Order):
             return given if given.vouched == self.vouched else replace(given, vouched=self.vouched)
-        self.how.progress(f"ordering {len(self.spans):,} spans")
+        self.how.announce(f"ordering {len(self.spans):,} spans")
         return build(self.identity, temporal=self._contents.has_real_time, vouched=self.vouched)
 
     @cached_property
@@ -493,12 +493,14 @@ class Recording:
 
     @cached_property
     def mappings(self) -> list[Mapping]:
-        """Internal: which spans are operations on stores, as far as the file of names says it."""
-        if self.names is False or not (self.names or settings().tables.keys() & {"map", "history"}):
+        """Internal: which spans are operations on stores, as far as the settings file says it."""
+        if self.config is False or not (
+            self.config or settings().tables.keys() & {"map", "history"}
+        ):
             return []
         from spanproof.recording.history_mappings import read_mappings
 
-        return read_mappings(self.names)
+        return read_mappings(self.config)
 
     @cached_property
     def histories(self) -> tuple[Recorded, ...]:
@@ -528,11 +530,11 @@ class Context(NamedTuple):
     def for_workers(self) -> Context:
         """Without the caller's functions, which other processes cannot call."""
         monitor = self.how.monitor and "a monitor"
-        return self._replace(how=replace(self.how, told=None, warn=None, monitor=monitor))
+        return self._replace(how=replace(self.how, progress=None, warn=None, monitor=monitor))
 
     def open(self, contents: Contents) -> Recording:
         """A recording of these contents. No settings file is read for it."""
-        recording = Recording(Mixed(), names=False)
+        recording = Recording(Mixed(), config=False)
         recording.how, recording.vouched, recording.threads = self.how, self.vouched, self.threads
         recording.thresholds, recording.mappings = self.thresholds, self.mappings
         recording.funnels = self.funnels

@@ -59,7 +59,7 @@ def remote(
     *,
     headers: Mapping[str, str] | None = None,
     timeout: float | None = None,
-    names: str | None = None,
+    config: str | None = None,
 ) -> str:
     """Return a path that any analysis fetches over HTTP. No request is made yet.
 
@@ -67,11 +67,11 @@ def remote(
       the settings. The first two are paths even without this function.
     - `headers`: sent with each request to that host, and to no other.
     - `timeout`: the seconds for which the server may be silent. The default is 30.
-    - `names`: the settings file to use instead of the project's.
+    - `config`: the settings file to use instead of the project's.
 
     Raises UsageError for an unknown name, and for credentials that are missing.
     """
-    url = (parse_remote(address) or _look_up(address, names)).url
+    url = (parse_remote(address) or _look_up(address, config)).url
     merged = {name.title(): v for name, v in (*url.headers.items(), *(headers or {}).items())}
     for name, value in merged.items():
         if not _HEADER_NAME.fullmatch(name):

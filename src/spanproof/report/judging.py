@@ -178,17 +178,17 @@ def run_checks(
         judgement = yield from run_check(name)
         unfinished.remove(name)
         if unfinished:
-            recording.how.progress(f"checking {', '.join(unfinished)}")
+            recording.how.announce(f"checking {', '.join(unfinished)}")
         return judgement
 
     if at_once:
         unfinished = list(checks)
-        recording.how.progress(f"checking {', '.join(unfinished)}")
+        recording.how.announce(f"checking {', '.join(unfinished)}")
         return (yield from together(map(run_and_count, unfinished.copy())))
     if isinstance(recording, Recording):  # one after another, so that progress can name each
         judgements = []
         for name in checks:
-            recording.how.progress(f"checking {name}")
+            recording.how.announce(f"checking {name}")
             judgements.append((yield from run_check(name)))
         return judgements
     return (yield from together(map(run_check, checks)))

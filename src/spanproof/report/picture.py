@@ -29,7 +29,7 @@ from spanproof.topics.speed.critical import Until, calls_of, critical_rows
 
 def draw(
     source: Source,
-    trace_id: str = "",
+    trace: str = "",
     *,
     axis: str | None = None,
     spans_max: int = SPANS_MAX,
@@ -43,7 +43,7 @@ def draw(
     The source is a file, a table or an order. A notebook shows the result as SVG, and `print` shows
     it as text.
 
-    - `trace_id`: a prefix of a trace id. By default the trace with the worst findings is drawn, or
+    - `trace`: a prefix of a trace id. By default the trace with the worst findings is drawn, or
       else the first.
     - `axis`: "time" or "logical". With None, time is used if the spans have times.
     - `critical_path`: mark the critical path to this end ("root" or "last"), or None.
@@ -53,8 +53,8 @@ def draw(
 
     Raises UsageError and TraceError as `check` does, and UsageError if no trace matches.
     """
-    drawer, findings = _judged(_open(source, trace_id, options), checks)
-    chosen, mine = _one_trace(drawer, findings, trace_id)
+    drawer, findings = _judged(_open(source, trace, options), checks)
+    chosen, mine = _one_trace(drawer, findings, trace)
     identity = drawer.order.identity
     path = []
     if critical_path:

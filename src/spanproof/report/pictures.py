@@ -32,7 +32,7 @@ def draw_recording(
     from spanproof.report.html import describe_report
     from spanproof.topics.threads.pictures.selection import drawings_of
 
-    recording.how.progress("drawing")
+    recording.how.announce("drawing")
     of_threads = {name for name, check in report.registry.checks.items() if check.draws_threads}
     if any(finding.check in of_threads for finding in findings):
         report = replace(report, threads=drawings_of(recording.executions, findings))
@@ -66,7 +66,7 @@ def draw_examples(
     """The same, with only the traces of `fetch_examples`."""
     from spanproof.report.html import describe_report
 
-    recording = Recording(build(spans), names=False)
+    recording = Recording(build(spans), config=False)
     report = replace(report, documents=describe_report(report, recording))
     if not with_drawings:
         return report

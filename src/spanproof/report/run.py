@@ -33,7 +33,7 @@ _TIMELESS: Final = (Harm.FAILURE, Harm.HYGIENE, Harm.MINOR)
 def check(
     source: Source,
     *,
-    names: str | None = None,
+    config: str | None = None,
     trace: str = "",
     only: str | Iterable[str] = (),
     ignore: str | Iterable[str] = (),
@@ -69,7 +69,7 @@ def check(
     - `budget`: the seconds of processor time for each check. One that needs more is unknown.
     - `checks`: your own checks, to run beside the built-in ones. Each is a `Check`, or a name as
       `--check` takes it.
-    - `names`: the settings file to use instead of the project's. Arguments override its `[check]`.
+    - `config`: the settings file to use instead of the project's. Arguments override its `[check]`.
     - `trace`: a prefix of the id of the only trace to check.
     - `engine`, `memory`, `parts`, `master`, `spill`: for input of any size; see `Scaling`.
 
@@ -77,7 +77,7 @@ def check(
     folder makes the verdict unknown instead.
     """
     plan = make_plan(
-        source.names if isinstance(source, Recording) else names,
+        source.config if isinstance(source, Recording) else config,
         only=only,
         ignore=ignore,
         baseline=baseline,
@@ -91,14 +91,14 @@ def check(
         budget=budget,
         checks=checks,
     )
-    return open_and_follow(plan, source, names=names, trace=trace, draw=draw, **options)
+    return open_and_follow(plan, source, config=config, trace=trace, draw=draw, **options)
 
 
 def open_and_follow(
     plan: Plan,
     source: Source,
     *,
-    names: str | None,
+    config: str | None,
     trace: str,
     draw: bool | Literal["html"],
     **options: Unpack[ScalingOptions],
@@ -108,7 +108,7 @@ def open_and_follow(
     if plainly_paths(source) and any(is_found for _path, is_found in list_files(source)):
         reading["keep_going"] = True
     work = partial(follow_plan, plan, draw=draw)
-    return run_opened(work, source, names=names, trace=trace, scaling=scaling, **reading)
+    return run_opened(work, source, config=config, trace=trace, scaling=scaling, **reading)
 
 
 def follow_plan(

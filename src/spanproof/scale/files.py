@@ -87,7 +87,7 @@ class FileFeed:
 
     @property
     def _options(self) -> How:
-        return replace(self._how, told=None, warn=None)
+        return replace(self._how, progress=None, warn=None)
 
     @property
     def fingerprint(self) -> str:

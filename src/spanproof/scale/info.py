@@ -28,11 +28,13 @@ _RECORDS = ""
 
 
 def inputs(
-    source: Source, *, names: str | None = None, trace: str = "", **options: Unpack[ScalingOptions]
+    source: Source, *, config: str | None = None, trace: str = "", **options: Unpack[ScalingOptions]
 ) -> tuple[Input, ...]:
     """What each file holds, or holds of one trace. Nothing is repaired."""
     scaling, reading = split_options(options)
-    return run_opened(describe_inputs, source, names=names, trace=trace, scaling=scaling, **reading)
+    return run_opened(
+        describe_inputs, source, config=config, trace=trace, scaling=scaling, **reading
+    )
 
 
 def describe_inputs(recording: Recording | Parted) -> tuple[Input, ...]:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from spanproof.scale.parted import Parted
 
 T = TypeVar("T")
-Names = str | Literal[False] | None
+Config = str | Literal[False] | None
 
 _SMALL_TABLE: Final = 32 * 10**6  # bytes: below this, nobody asks how much memory is free
 
@@ -25,7 +25,7 @@ def run_opened(
     work: Callable[[Recording | Parted], T],
     source: Source | Parted,
     *,
-    names: Names = None,
+    config: Config = None,
     trace: str = "",
     scaling: Scaling | None = None,
     **options: Unpack[Options],
@@ -35,7 +35,7 @@ def run_opened(
     Prefer this to `opened`: if no engine was named and the input turns out to be too large for the
     memory, it repeats the work on the local engine.
     """
-    with opened(source, names=names, trace=trace, scaling=scaling, **options) as recording:
+    with opened(source, config=config, trace=trace, scaling=scaling, **options) as recording:
         choice = validate(scaling or {})
         if choice.engine or recording is source or not _may_switch(recording):
             return work(recording)
@@ -48,7 +48,7 @@ def run_opened(
             if not (reason := _explain(recording, error)):
                 raise
     recording = Recording(
-        recording.source, names=names, trace=trace, **options
+        recording.source, config=config, trace=trace, **options
     )  # frees the old one
     with _open(recording, choice, reason) as parted:
         return work(parted)
@@ -64,14 +64,14 @@ def _explain(recording: Recording, error: MemoryError | LimitError) -> str:
 def opened(
     source: Source | Parted,
     *,
-    names: Names = None,
+    config: Config = None,
     trace: str = "",
     scaling: Scaling | None = None,
     **options: Unpack[Options],
 ) -> Iterator[Recording | Parted]:
     """The source as a `Recording` or in parts. The engine and its files last as long as the block.
 
-    A source that is a `Recording` brings its own names and options, and stays in memory unless an
+    A source that is a `Recording` brings its settings and options, and stays in memory unless an
     engine is named. One trace is always given as a `Recording`. Raises UsageError.
     """
     choice = validate(scaling or {}, is_dataframe=is_dataframe(source))
@@ -80,11 +80,11 @@ def opened(
     elif is_dataframe(source):
         from spanproof.scale.starting import open_dataframe
 
-        settings = Recording([], names=names, trace=trace, **options)
+        settings = Recording([], config=config, trace=trace, **options)
         with open_dataframe(source, settings, choice) as parted:
             yield parted
     else:
-        recording, reason = _recording_of(source, names, trace, options), ""
+        recording, reason = _recording_of(source, config, trace, options), ""
         if choice.engine is None and not isinstance(source, Recording):
             reason = find_reason_to_switch(recording)
         if choice.engine in (None, "memory") and not reason:
@@ -115,12 +115,12 @@ def _open(
     return open_on_engine(recording, choice, reason)
 
 
-def _recording_of(source: Any, names: Names, trace: str, options: Options) -> Recording:
+def _recording_of(source: Any, config: Config, trace: str, options: Options) -> Recording:
     if not isinstance(source, Recording):
-        return Recording(source, names=names, trace=trace, **options)
-    recording = Recording.of(source, names, **options)
+        return Recording(source, config=config, trace=trace, **options)
+    recording = Recording.of(source, config, **options)
     if trace:
-        recording = Recording(recording.source, names=recording.names, trace=trace)
+        recording = Recording(recording.source, config=recording.config, trace=trace)
         recording.how = source.how
     return recording
 

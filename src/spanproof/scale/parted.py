@@ -57,14 +57,14 @@ class Parted:
         engine: Engine,
         feed: Feed,
         *,
-        names: str | Literal[False] | None = False,
+        config: str | Literal[False] | None = False,
         how: How = AS_USUAL,
         n_parts: int | None = None,
     ) -> None:
-        self.names, self.how = names, how
-        self._settings = Recording(Mixed(), names=names)  # holds what is assumed, and no spans
+        self.config, self.how = config, how
+        self._settings = Recording(Mixed(), config=config)  # holds what is assumed, and no spans
         self._settings.how = how
-        self._input = _Input(engine, feed, names, n_parts)
+        self._input = _Input(engine, feed, config, n_parts)
 
     def run(self, analysis: Steps[T]) -> T:
         """Execute an analysis on the parts. Raises TraceError where the input cannot be read."""
@@ -125,11 +125,11 @@ class _Input:
     """Reads the feed into parts, and normalises them."""
 
     def __init__(
-        self, engine: Engine, feed: Feed, names: str | Literal[False] | None, n_parts: int | None
+        self, engine: Engine, feed: Feed, config: str | Literal[False] | None, n_parts: int | None
     ) -> None:
         self.engine, self._feed, self._n_parts = engine, feed, n_parts
         self.mailboxes = Mailboxes(engine)
-        self._names = {} if names is False else read_names(names)
+        self._names = {} if config is False else read_names(config)
         self._attempts = count()
 
     @cached_property

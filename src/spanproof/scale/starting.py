@@ -42,7 +42,7 @@ def open_on_engine(
         if choice.engine == "spark":
             from spanproof.scale.spark.engine import spark_engine
 
-            spark = spark_engine(choice.master, choice.memory, progress=recording.how.progress)
+            spark = spark_engine(choice.master, choice.memory, progress=recording.how.announce)
             engine: Engine = stack.enter_context(spark)
             feed, _key = _make_feed(recording, engine.task_bytes, choice, stack)
         else:
@@ -52,11 +52,11 @@ def open_on_engine(
 
 @contextmanager
 def open_dataframe(frame: Any, settings: Recording, choice: Choice) -> Iterator[Recording | Parted]:
-    """On the session of the DataFrame. `settings` has the names, the trace and the options."""
+    """On the session of the DataFrame. `settings` has `config`, the trace and the options."""
     from spanproof.scale.spark.dataframe import DataFrameFeed
     from spanproof.scale.spark.engine import spark_engine
 
-    with spark_engine(None, choice.memory, frame.sparkSession, settings.how.progress) as engine:
+    with spark_engine(None, choice.memory, frame.sparkSession, settings.how.announce) as engine:
         yield _open_feed(engine, DataFrameFeed(frame, engine, settings.how), settings, choice)
 
 
@@ -67,7 +67,7 @@ def open_local_feed(recording: Recording, budget: Budget) -> Iterator[tuple[Engi
 
     with ExitStack() as stack:
         feed, _key = _make_feed(recording, budget.task_bytes, Choice(), stack)
-        engine = stack.enter_context(LocalEngine(budget, progress=recording.how.progress))
+        engine = stack.enter_context(LocalEngine(budget, progress=recording.how.announce))
         yield engine, _refine_feed(engine, feed, recording.how)
 
 
@@ -83,7 +83,7 @@ def _start_local(
     if reason:
         notify(f"{reason}; switching to --engine local --memory {_spell(budget.memory)}")
     feed, key = _make_feed(recording, budget.task_bytes, choice, stack)
-    engine = LocalEngine(budget, key=key, spill=choice.spill, progress=how.progress, notify=notify)
+    engine = LocalEngine(budget, key=key, spill=choice.spill, progress=how.announce, notify=notify)
     stack.enter_context(engine)
     if feed.table_bytes > budget.task_bytes:
         engine.warn_of_spill_in_memory()
@@ -150,7 +150,7 @@ def _open_feed(
 ) -> Recording | Parted:
     feed = _refine_feed(engine, feed, settings.how)
     if not settings.trace:
-        return Parted(engine, feed, names=settings.names, how=settings.how, n_parts=choice.parts)
+        return Parted(engine, feed, config=settings.config, how=settings.how, n_parts=choice.parts)
     from spanproof.scale.one_trace import read_trace
 
     return settings.read_by(lambda: read_trace(engine, feed, settings.trace))

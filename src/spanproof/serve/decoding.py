@@ -23,7 +23,7 @@ def decode_messages(
     mixed, n_unread = decode_signals(messages, keep_going=True)
     items = drop_items(mixed, find_copies([mixed])[0])
     del mixed
-    recording = Recording(items, names=task.names, missing="both" if is_partial else None)
+    recording = Recording(items, config=task.config, missing="both" if is_partial else None)
     return recording, n_unread
 
 

@@ -52,14 +52,14 @@ _FINDINGS_BYTES_MIN: Final = 1 << 20
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WorkspaceOptions:
-    """Without `judging`, it only stores. `names` is the settings file."""
+    """Without `judging`, it only stores. `config` is the settings file."""
 
     directory: Path
     limits: Limits
     retention: Retention
     segment_bytes: int
     judging: JudgeOptions | None
-    names: str | Literal[False] | None = None
+    config: str | Literal[False] | None = None
     project: str = ""  # as in `Status`
     mutes: Path | None = None  # a folder in which they outlast the store
     masks_keys: bool = False  # as in `Receiver`
@@ -177,7 +177,7 @@ class Workspace:
         return add_openapi(routes)
 
     def _describe_comparisons(self) -> Task:
-        task = Task(directory=self._options.directory.absolute(), names=self._options.names)
+        task = Task(directory=self._options.directory.absolute(), config=self._options.config)
         if judging := self._options.judging:
             return replace(task, quiet=judging.quiet, rootless=judging.rootless)
         return task

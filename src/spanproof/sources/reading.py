@@ -68,7 +68,7 @@ def is_plain_file(remote: Remote) -> bool:
 
 def read_remote(remote: Remote, how: How, trace: str = "") -> Reading:
     """`how.where` has fixed times; `trace` begins the only id wanted. Raises as `read_file`."""
-    url = replace(remote.url, progress=how.told or remote.url.progress)
+    url = replace(remote.url, progress=how.progress or remote.url.progress)
     if backend := find_backend(Remote(replace(url, trace=url.trace or trace))):
         condition = how.where.resolve(0, 0) if how.where else Condition()
         read = fetch_traces(backend, condition, how.max_bytes or MAX_BYTES, time_ns())

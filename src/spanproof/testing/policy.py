@@ -47,16 +47,18 @@ DEFAULTS: Final[dict[str, Any]] = {
 
 
 class Policy(NamedTuple):
-    """How a test is checked. `names` is the settings file."""
+    """How a test is checked. `config` is the settings file."""
 
     plan: Plan
-    names: str | Literal[False]
+    config: str | Literal[False]
 
     def check(self, spans: Sequence[CapturedSpan], losses: Sequence[str] = ()) -> Report:
         """Return the report of these spans. With `losses`, it cannot pass."""
         source: Any = spans
         places = {f"{span.context.span_id:016x}": SourceLine(*span.place) for span in spans}
-        report = follow_plan(replace(self.plan, places=places), Recording(source, names=self.names))
+        report = follow_plan(
+            replace(self.plan, places=places), Recording(source, config=self.config)
+        )
         return add_losses(report, losses)
 
 
@@ -65,8 +67,8 @@ class Policies:
 
     def __init__(self, config: pytest.Config) -> None:
         self._root, option = config.rootpath, config.option
-        self._names = _find_settings(self._root)
-        self._table = settings(self._names).tables.get("check", {}) if self._names else {}
+        self._config = _find_settings(self._root)
+        self._table = settings(self._config).tables.get("check", {}) if self._config else {}
         self._writes_baseline = bool(option.spanproof_write_baseline)
         baseline = option.spanproof_baseline
         self._options = DEFAULTS | {
@@ -99,9 +101,9 @@ class Policies:
     def _make(self, arguments: dict[str, Any]) -> Policy:
         if _NAMELESS not in listed(arguments["only"] or self._table.get("only", ())):
             arguments["ignore"] = [*arguments["ignore"], _NAMELESS]
-        plan = make_plan(self._names, limit=None, **arguments).adapt_to_development(self._root)
+        plan = make_plan(self._config, limit=None, **arguments).adapt_to_development(self._root)
         thresholds = replace(plan.thresholds, needs_requests=False)
-        return Policy(replace(plan, thresholds=thresholds), self._names)
+        return Policy(replace(plan, thresholds=thresholds), self._config)
 
 
 def _read_marker(mark: pytest.Mark) -> dict[str, Any]:

@@ -76,7 +76,7 @@ def judge_parts(source, n_parts, limit=3, task_bytes=10**10, **options):
 
 
 def assert_law(source, n_parts, limit=3, task_bytes=10**10, **options):
-    whole = assuming(Recording(source, names=False), **options).run(analyse(limit))
+    whole = assuming(Recording(source, config=False), **options).run(analyse(limit))
     parts = judge_parts(source, n_parts, limit, task_bytes, **options)
     assert (
         compare(*({**asdict(j), "findings": [*map(asdict, j.findings)]} for j in (whole, parts)))

@@ -68,7 +68,7 @@ def test_the_bound_on_states_is_exact_and_progress_is_reported():
     told = []
     assert Exploration(philosophers(4), Bounds(states=118)).lts().n_states == 118
     with pytest.raises(BoundError, match="exploring the table needs more than 117 states"):
-        Exploration(philosophers(4), Bounds(states=117, told=told.append)).lts()
+        Exploration(philosophers(4), Bounds(states=117, progress=told.append)).lts()
     assert told[-1].startswith("exploring the table: 118 states")
 
 
@@ -110,6 +110,6 @@ def test_states_have_the_same_numbers_on_any_number_of_cores(n_cores, monkeypatc
 @pytest.mark.compiled
 def test_progress_has_states_rate_and_memory():
     lines = []
-    Exploration(philosophers(8), Bounds(told=lines.append)).lts()
+    Exploration(philosophers(8), Bounds(progress=lines.append)).lts()
     pattern = r"exploring the table: [\d,]+ states, [\d,]+/s(, [\d,]+ MB)?"
     assert any(re.fullmatch(pattern, line) for line in lines)

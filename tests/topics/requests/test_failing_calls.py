@@ -34,7 +34,7 @@ def origin(world):
 
 
 def why(before, during):
-    return spanproof.why(before=before.table, during=during.table, names=False).suspects[0]
+    return spanproof.why(before=before.table, during=during.table, config=False).suspects[0]
 
 
 def quotes(limit=100, work=150, pauses=(), error="timed out", lag=1, seed=0):

@@ -294,7 +294,7 @@ def test_calls_with_names_in_their_paths_are_joined_by_the_route_behind_a_proxy(
 def test_fast_calls_have_a_threshold_of_their_own(settings, n, step, is_found, tmp_path):
     (path := tmp_path / "a.toml").write_text(f"[check.thresholds]\n{settings}\n")
     table = request(Script(), "/", [A], n=n, step=step).table
-    assert len(spanproof.check(table, names=str(path), only="pattern").findings) == is_found
+    assert len(spanproof.check(table, config=str(path), only="pattern").findings) == is_found
 
 
 def lookups(ids, length=40, pauses=(1,), place="pricing/price/{}", method="GET", status=200):
@@ -440,7 +440,7 @@ def test_thresholds_come_from_the_settings(tmp_path):
     (settings := tmp_path / "a.toml").write_text("[check.thresholds]\nn-plus-one-ms = 12.5\n")
     table = queries(5, 3, 20).table
     assert spanproof.check(table).counts == {}
-    assert spanproof.check(table, names=str(settings)).counts == {"pattern.n_plus_one": 1}
+    assert spanproof.check(table, config=str(settings)).counts == {"pattern.n_plus_one": 1}
 
 
 @pytest.mark.parametrize("value", ["1", "2.5", "true", '"5"', "nan", "[5]", "9999999999"])
@@ -448,7 +448,7 @@ def test_a_threshold_that_cannot_be_is_refused_with_its_line(value, tmp_path):
     text = f"[check]\nonly = []\n[check.thresholds]\ngap-ms = 1\npool-tasks = {value}\n"
     (settings := tmp_path / "a.toml").write_text(text)
     with pytest.raises(spanproof.UsageError, match=r"a\.toml:5: pool-tasks cannot be"):
-        spanproof.check(queries(1).table, names=str(settings))
+        spanproof.check(queries(1).table, config=str(settings))
 
 
 @pytest.mark.integration

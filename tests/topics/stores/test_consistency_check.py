@@ -95,9 +95,9 @@ def test_the_check_runs_where_a_trace_or_a_mapping_tells_of_operations(tmp_path:
         '[history.orders]\nf = "attr:f"\nkey = "attr:k"\narg = "attr:v"\nret = "attr:v"\n'
         'level = "linearizable"\n'
     )
-    mapped = check(traced(STALE), names=str(file), ignore=["convention"])
+    mapped = check(traced(STALE), config=str(file), ignore=["convention"])
     assert (mapped.verdict, mapped.counts) == (Verdict.VIOLATED, {"consistency.linearizable": 1})
-    other = check(traced([Span(0, 1, {})]), names=str(file))
+    other = check(traced([Span(0, 1, {})]), config=str(file))
     assert "consistency" not in [result.check for result in other.checks]
 
 

@@ -103,7 +103,7 @@ def measured(schedule: Schedule, store: Store) -> Measured:
     converged.
     """
     spans = schedule.spans(store)
-    (judged,) = consistency(Recording(spans, names=False), budget=_BUDGET)
+    (judged,) = consistency(Recording(spans, config=False), budget=_BUDGET)
     by_key: defaultdict[Any, list[Operation]] = defaultdict(list)
     for op in _operations(spans):
         by_key[op.key].append(op)

@@ -71,7 +71,7 @@ def choose_excerpt(
             is_whole[number], room = True, room - sizes[number]
     spans, logs = select_traces(recording, keep | is_whole[trace])
     order = build(spans, temporal=recording.order.precedence is not None, vouched=recording.vouched)
-    chosen = Recording(order, names=False)
+    chosen = Recording(order, config=False)
     notes = (
         ["The input was read in parts, so log records are not shown."] if recording.is_part else []
     )

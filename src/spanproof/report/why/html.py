@@ -16,7 +16,7 @@ def render(diagnosis: Diagnosis, text: str, examples: Mixed) -> str:
     ids = [one.trace_id for each in why.suspects for one in (each.bad, each.good) if one]
     documents = Embedded(
         why=why,
-        excerpt=choose_excerpt(Recording(examples, names=False), ids, {}),
+        excerpt=choose_excerpt(Recording(examples, config=False), ids, {}),
         n_traces=diagnosis.before.requests + diagnosis.during.requests,
     )
     return render_page(why.headline or why.outcome, text, documents)

@@ -29,7 +29,7 @@ _OPTIONS_OF_CHECK: Final = {
     "use --spill DIR": "set TMPDIR",
 }
 
-Names = str | Literal[False] | None
+Config = str | Literal[False] | None
 Compare = Callable[[list[Recording], float], WhyReport]
 """Of recordings that have this share of the input's traces."""
 
@@ -37,14 +37,14 @@ Compare = Callable[[list[Recording], float], WhyReport]
 def run_opened(
     compare: Compare,
     sources: list[Any],
-    names: Names,
+    config: Config,
     options: Options,
     memory: int | str | None,
     narrow: Narrow | None,
 ) -> WhyReport:
     """`memory` is as for `why`. Raises UsageError, TraceError and LimitError."""
     recordings = [
-        Recording.of(each, None if isinstance(each, Recording) else names, **options)
+        Recording.of(each, None if isinstance(each, Recording) else config, **options)
         for each in sources
     ]
     paths = [each.source for each in recordings if plainly_paths(each.source)]
@@ -73,7 +73,7 @@ def run_opened(
 
         if not (may_sample and all(explain_failure(each, error) for each in recordings)):
             raise
-    recordings = [Recording(each, names=names, **options) for each in paths]  # frees the old ones
+    recordings = [Recording(each, config=config, **options) for each in paths]  # frees the old ones
     return _compare_within(compare, recordings, None, narrow)
 
 

@@ -28,7 +28,7 @@ from spanproof.recording import Options, Recording, Source
 from spanproof.recording.files import expand, is_backend, plainly_paths
 from spanproof.report.plan import Plan
 from spanproof.report.why.checks import add_findings, find_new, read_plan
-from spanproof.report.why.opening import Names, run_opened
+from spanproof.report.why.opening import Config, run_opened
 from spanproof.report.why.result import WhyReport
 from spanproof.table.mixed import Mixed
 from spanproof.table.time_units import is_date
@@ -45,7 +45,7 @@ def why(
     window: str | timedelta | None = None,
     by: str | None = None,
     counts: bool = False,
-    names: Names = None,
+    config: Config = None,
     memory: int | str | None = None,
     **options: Unpack[Options],
 ) -> WhyReport:
@@ -64,7 +64,7 @@ def why(
     With `counts`, it compares only how many queries and calls each route makes for a request.
     `changed` is then true if any of those rose, whatever the times.
 
-    `names` is the settings file to use instead of the project's.
+    `config` is the settings file to use instead of the project's.
 
     If input that is given as paths does not fit in memory, whole traces are sampled, and the
     report's `sample` says how many. `memory` sets the bound, in bytes or as a text such as "600MB".
@@ -77,7 +77,7 @@ def why(
     if counts and source is not None and at is None and by is None:
         hint = "give --before FILES --during FILES, or --at or --by"
         raise UsageError("--counts does not search for the moment of a change", hint)
-    plan = read_plan(names)
+    plan = read_plan(config)
     if at is not None and plainly_paths(source) and any(map(is_backend, expand(source))):
         at, options["where"] = _fetch_around(at, window, options.get("where") or Filter())
     narrow = None
@@ -85,7 +85,7 @@ def why(
         narrow = partial(_select_window, at, window)
     compare = partial(_compare, plan, at=at, window=window, by=by, counts=counts)
     sources = [before, during] if source is None else [source]
-    return run_opened(compare, sources, names, options, memory, narrow)
+    return run_opened(compare, sources, config, options, memory, narrow)
 
 
 def _compare(
@@ -118,7 +118,7 @@ def compare_intervals(
     recording: Recording,
     before: Interval,
     during: Interval,
-    names: Names = None,
+    config: Config = None,
     *,
     counts: bool = False,
     states_moment: bool = True,
@@ -130,9 +130,9 @@ def compare_intervals(
     telemetry = _prepare(recording)
     division = replace(telemetry.divide_by_time(before, during), states_moment=states_moment)
     if counts:
-        return _count_parts(read_plan(names), recording, telemetry, [division])
+        return _count_parts(read_plan(config), recording, telemetry, [division])
     changes = find_changes(telemetry, division)
-    return _compare_parts(read_plan(names), recording, telemetry, division, changes)
+    return _compare_parts(read_plan(config), recording, telemetry, division, changes)
 
 
 def count_if_too_few(compare: Callable[..., WhyReport]) -> WhyReport:
@@ -197,7 +197,7 @@ def _select_window(
 
 def _prepare(first: Recording, second: Recording | None = None, share: float = 1) -> Telemetry:
     n_spans = sum(len(each.spans) for each in (first, second) if each is not None)
-    first.how.progress(f"comparing {n_spans:,} spans")
+    first.how.announce(f"comparing {n_spans:,} spans")
     return Telemetry(first, second, share)
 
 

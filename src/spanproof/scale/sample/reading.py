@@ -88,7 +88,7 @@ def read_sample(
                 selection = selection.intersect(choose_selection(censuses, room, metrics))
                 folder = Path(make_spool(Choice(), stack))
                 written.append(_write_input(engine, feed, selection, census, folder))
-        recordings[0].how.progress("loading the traces")
+        recordings[0].how.announce("loading the traces")
         loaded, selection = _load_within(written, selection, room)
     kept = sum(map(count_records, loaded), Counter[str]())
     inputs = [

@@ -63,7 +63,7 @@ class IncidentWatch:
         self._database, self._state = database, state
         self._task = Task(
             directory=directory,
-            names=options.names,
+            config=options.config,
             quiet=options.quiet,
             rootless=options.rootless,
             items_max=_ITEMS_MAX,

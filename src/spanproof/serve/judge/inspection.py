@@ -282,7 +282,7 @@ class Inspection:
         tables = fetch_tables(self._reader, entries)
         if min(entry.first for entry in entries) < self._reader.files.refresh().evicted.end:
             raise EvictedError
-        return Recording(tables, names=self._options.names, missing=missing)
+        return Recording(tables, config=self._options.config, missing=missing)
 
     def _describe_scope(self, part: str, entries: Sequence[Entry]) -> Scope:
         own = date_traces(self._reader, entries)

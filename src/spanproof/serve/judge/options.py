@@ -16,7 +16,7 @@ BUDGET: Final = 10.0
 class JudgeOptions:
     """Picklable. Times are in seconds.
 
-    - `names`: the settings file, None for the project's, or False for none.
+    - `config`: the settings file, None for the project's, or False for none.
     - `quiet`: how long nothing must arrive of a trace with a root. SDKs export every 5 s.
     - `rootless`: the same for a trace without a root.
     - `budget`: the seconds of processor time that one check may take on one window.
@@ -26,7 +26,7 @@ class JudgeOptions:
     """
 
     plan: Plan
-    names: str | Literal[False] | None = None
+    config: str | Literal[False] | None = None
     quiet: float = 7
     rootless: float = 60
     budget: float = BUDGET

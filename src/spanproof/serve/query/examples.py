@@ -50,10 +50,10 @@ def read_recording(
     requests, size = list[bytes](), 0
     for piece in fetch_traces(reader, trace_ids, stop=stop):
         if size > BYTES_MAX:
-            return Recording(decode_requests(requests), names=False), False
+            return Recording(decode_requests(requests), config=False), False
         requests.append(piece.data)
         size += len(piece.data)
-    return Recording(decode_requests(requests), names=False), True
+    return Recording(decode_requests(requests), config=False), True
 
 
 def list_matches(file: FileSpans, places: Int64) -> np.ndarray:

@@ -84,7 +84,7 @@ def _compare(
     recording, n_unread = decode_messages(messages, task, is_partial=excerpt.is_partial)
     n_unread += len(reader.usage().damage)
     compare = partial(
-        compare_intervals, recording, *periods, names=task.names, states_moment=states_moment
+        compare_intervals, recording, *periods, config=task.config, states_moment=states_moment
     )
     report = count_if_too_few(compare) if task.may_count else compare()
     notes = [unread(n_unread)] if n_unread else []

@@ -22,7 +22,7 @@ class Periods(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Task:
-    """Picklable. `names`, `quiet` and `rootless` are those of `JudgeOptions`.
+    """Picklable. `config`, `quiet` and `rootless` are those of `JudgeOptions`.
 
     - `items_max`, `bytes_max`: for the spans and log records of traces.
     - `untraced_bytes_max`: for the metrics, and again for the log records without a trace.
@@ -30,7 +30,7 @@ class Task:
     """
 
     directory: Path
-    names: str | Literal[False] | None = None
+    config: str | Literal[False] | None = None
     quiet: float = 7
     rootless: float = 60
     seconds_max: float = SECONDS_MAX

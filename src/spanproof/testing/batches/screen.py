@@ -90,7 +90,7 @@ class _Batch:
             (Resource({**tests[n][0].resource.attributes, ENVIRONMENT[0]: name}), tests[n])
             for name, n in numbers.items()
         )
-        recording = Recording(Document("spans", request, SDK_OBJECTS), names=policy.names)
+        recording = Recording(Document("spans", request, SDK_OBJECTS), config=policy.config)
         self._recording = recording = apply_plan(policy.plan, recording)
         self._judged = judge(policy.plan, recording)
         names = recording.spans.attribute("resources", ENVIRONMENT[0])

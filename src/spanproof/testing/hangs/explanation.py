@@ -45,7 +45,7 @@ def _find_causes(evidence: Evidence) -> list[Group]:
 
     if not evidence.spans:
         return []
-    recording = Recording(table_of(evidence.resource, evidence.spans), names=False)
+    recording = Recording(table_of(evidence.resource, evidence.spans), config=False)
     return causes(check(recording, only=[_ACTUAL, _STANDSTILL]))
 
 

@@ -47,7 +47,7 @@ def skew(
     if resolution not in {"auto", "off"}:
         raise UsageError(f"there is no resolution {resolution!r}", "choose of auto, off")
     recording = Recording.of(source, **options).in_spans
-    recording.how.progress(f"reconciling the clocks of {len(recording.spans):,} spans")
+    recording.how.announce(f"reconciling the clocks of {len(recording.spans):,} spans")
     identity, vouched = recording.identity, recording.assuming(vouched).vouched
     judgement, reconciled = judged(
         identity, vouched, FINDINGS_MAX, resolution=resolution == "auto", reference=reference

@@ -50,7 +50,7 @@ def metric_report(
         from spanproof.topics.metrics.aggregations import record_aggregations
 
         record_aggregations(metrics, traces, only=names)
-    recording.how.progress(f"aggregating {metrics.n_points:,} points")
+    recording.how.announce(f"aggregating {metrics.n_points:,} points")
     rows, over = summaries(metrics, by=by, quantiles=quantiles, steps_max=steps_max)
     judgement = judge(recording, limit=FINDINGS_MAX)
     wanted = [row for row in rows if not names or any(fnmatchcase(row.name, n) for n in names)]

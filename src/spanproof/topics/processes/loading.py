@@ -80,7 +80,7 @@ def load(
     stored system exceeds `bounds`.
     """
     language, path, term = address(system, language)
-    bounds.told(f"reading {path or 'the term'}")
+    bounds.progress(f"reading {path or 'the term'}")
     if language not in _OF_TERMS:
         if term:
             raise UsageError(f"{path} contains only one system", f"leave out :{printable(term)}")

@@ -106,7 +106,7 @@ def consistency(
         if ids and name not in ids and not (each.recorded and each.recorded.name in ids):
             passed.append(name)
             continue
-        how.progress(f"checking {name}")
+        how.announce(f"checking {name}")
         about = levels
         if kind is None and not len(each.history):  # nothing says what the object is
             about = [level for level in levels if level in levels_of(each.history.object)]

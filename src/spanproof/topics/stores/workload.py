@@ -77,7 +77,7 @@ def workload(
         _record(name, work, path, str(Path(folder, "recording.otlp")))
         return tuple(
             replace(judged, asked=(promised,)) if promised in judged.answers else judged
-            for judged in consistency(Recording(path, names=False, told=progress))
+            for judged in consistency(Recording(path, config=False, progress=progress))
         )
 
 
@@ -90,7 +90,7 @@ def _record(store: str, work: Callable[[Tracer], None], path: str, scratch: str)
             work(recorder.get_tracer("spanproof.workload"))
         finally:
             recorder.shutdown()
-        write(Mixed(traces=Recording(scratch, names=False).spans), form, file)
+        write(Mixed(traces=Recording(scratch, config=False).spans), form, file)
 
 
 def _promised(kind: str, isolation: str) -> str:

@@ -28,7 +28,7 @@ def draw_threads(
     recording = Recording.of(source, **options)
     findings: list[Finding] = []
     for name, check in (("deadlock", deadlock), ("race", race)):
-        recording.how.progress(f"checking {name}")
+        recording.how.announce(f"checking {name}")
         findings += check.judge(recording, limit=FINDINGS_MAX).findings
     pictures = drawings_of(recording.executions, findings, by=by)
     if not pictures:

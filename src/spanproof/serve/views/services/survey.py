@@ -156,6 +156,6 @@ class Survey:
 
 def describe_mapping(task: Task) -> list[str]:
     """A note if the settings rename anything, since the index has what was sent."""
-    if task.names is False or not read_names(task.names):
+    if task.config is False or not read_names(task.config):
         return []
     return [_RENAMED]

@@ -68,7 +68,7 @@ def diff(
         sides.append(_Traces(recording.identity, _name(recording.source)))
     one, two = sides
     pairs, only_a, only_b = _chosen(one, two, trace, trace_b)
-    recording.how.progress(f"comparing {plural(len(pairs), 'trace')}")
+    recording.how.announce(f"comparing {plural(len(pairs), 'trace')}")
     limit = None if every else PAIRS_MAX
     relations = CAUSAL if causal else EVERY
     return DiffReport(

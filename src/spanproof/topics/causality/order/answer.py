@@ -65,7 +65,7 @@ def causal_order(
     identity = recording.identity
     if trace:
         identity = alone(identity, trace)
-    recording.how.progress(f"ordering {len(identity.table):,} spans")
+    recording.how.announce(f"ordering {len(identity.table):,} spans")
     order = build_events(identity, relations=relations)
     report = _Report(order, Names(identity.table)).report(span, why, draw=draw)
     return replace(report, left_out={**report.left_out, "unread": len(recording.left_out)})

@@ -211,7 +211,7 @@ def _findings(model: Model, sites: Mapping[Component, Site], bounds: Bounds) -> 
     }
     process = Collector("one unit", list(model.inlets.values()), None)
     for number, (key, cases) in enumerate(sorted(found.items()), 1):
-        bounds.told(f"replaying run {number} of {len(found)}")
+        bounds.progress(f"replaying run {number} of {len(found)}")
         event, inlet, witness = min(cases, key=lambda case: case[2].mishaps)
         event = event._replace(blamed=event.blamed.union(*(case[0].blamed for case in cases)))
         script = scheduled(inlet, witness.way)

@@ -63,7 +63,7 @@ def process(path: str, bounds: Bounds = DEFAULT, *, capacity: int | None = CAPAC
     Raises TraceError, also for a configuration that is not well-formed, and BoundError for one with
     an unknown pipeline: no answer about its process would be proven.
     """
-    bounds.told(f"reading {path}")
+    bounds.progress(f"reading {path}")
     config = load(path)
     if found := mistakes(config):
         raise found[0].place.error(found[0].message, found[0].help)

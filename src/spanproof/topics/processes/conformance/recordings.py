@@ -67,7 +67,7 @@ class Recordings:
             )
         ours = read_names(names)
         for table in settled(self._spans(rename_reading(window, ours)) for window in windows):
-            yield from self.whole(Recording(table, names=False))
+            yield from self.whole(Recording(table, config=False))
 
     def _spans(self, window: Reading) -> Table:
         self._summary.n_unread += len(window.left_out)

@@ -32,12 +32,12 @@ class Bounds:
 
     - `states`: the maximum number of states, or None for the defaults.
     - `memory`: the maximum memory of the whole Python process, in bytes.
-    - `told`: a function that is called with progress messages.
+    - `progress`: a function that is called with progress messages.
     """
 
     states: int | None = None
     memory: int = MEMORY
-    told: Callable[[str], None] = _quiet
+    progress: Callable[[str], None] = _quiet
     _began: dict[str, tuple[float, int]] = field(  # each activity's first time and count
         default_factory=dict, init=False, repr=False, compare=False
     )
@@ -53,8 +53,8 @@ class Bounds:
         do not call it for every state. Raises BoundError if a limit would be exceeded.
         """
         resident = _resident()
-        if self.told is not _quiet:
-            self.told(self._describe(what, n_states, resident))
+        if self.progress is not _quiet:
+            self.progress(self._describe(what, n_states, resident))
         if n_states > (limit := self.limit(terms=terms)):
             raise BoundError(f"{what} needs more than {limit:,} states (raise --max-states)")
         if resident + n_bytes > self.memory:

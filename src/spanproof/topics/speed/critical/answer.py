@@ -30,7 +30,7 @@ def critical_path(
     what_if: str | Iterable[str] = (),
     correct_skew: bool = False,
     keep_waits: bool = False,
-    names: str | None = None,
+    config: str | None = None,
     **options: Unpack[ScalingOptions],
 ) -> CriticalPathReport:
     """Find the critical paths in files, directories and globs, or in a table.
@@ -49,7 +49,7 @@ def critical_path(
       counts the spans that clock offsets put in the wrong order.
     - `keep_waits`: keep spans that only wait (for the client or a message, heartbeats, open
       streams). By default they are left out and listed in `waits`, unless nothing else took time.
-    - `names`: the settings file to use instead of the project's.
+    - `config`: the settings file to use instead of the project's.
 
     The engine is chosen as in `check`. In parts, the report lists only the 1,000 longest traces,
     and `across` and `correct_skew` need all spans to fit in the memory of one task.
@@ -66,12 +66,12 @@ def critical_path(
     changes = [*map(parse_change, asked)]
     question = Question(trace, until, across, changes, correct_skew, keep_waits)
     scaling, reading = split_options(options)
-    return run_opened(partial(_answer, question), source, names=names, scaling=scaling, **reading)
+    return run_opened(partial(_answer, question), source, config=config, scaling=scaling, **reading)
 
 
 def _answer(question: Question, recording: Recording | Parted) -> CriticalPathReport:
     n_left_out = len(recording.left_out)
     if isinstance(recording, Recording):
         recording = recording.in_spans
-        recording.how.progress(f"finding the critical paths of {len(recording.spans):,} spans")
+        recording.how.announce(f"finding the critical paths of {len(recording.spans):,} spans")
     return replace(recording.run(analyse_paths(question)), left_out=n_left_out)

@@ -55,7 +55,7 @@ def scaling(
     answers = []
     # Those that say most first: with workers, with many runs.
     for name, members in sorted(series.items(), key=_least_first):
-        recording.how.progress(f"fitting {len(members):,} runs")
+        recording.how.announce(f"fitting {len(members):,} runs")
         answers.append(_told(scaling_of(name, members), runs, predict))
     return ScalingReport(
         spans=len(identity.table),

@@ -68,7 +68,7 @@ def run_parallel(
                 recorder.dump(output)
     if wrong is not None:
         _raise(wrong, name)
-    return scaling(Recording(recorder.table(), names=False, told=progress))
+    return scaling(Recording(recorder.table(), config=False, progress=progress))
 
 
 @contextmanager
