@@ -148,6 +148,17 @@ def test_the_stack_of_an_exception_follows_its_source_map(spool, tmp_path):
     assert mapped == stack.replace("app.js:3", "[id].ts:10")
 
 
+def test_a_list_is_named_by_the_table_that_its_rows_come_from(spool):
+    cases = {
+        'SELECT EXTRACT(year FROM born), a IS DISTINCT FROM b FROM "s"."t"': "s.t",
+        "SELECT (SELECT max(n) FROM b), 'FROM c' /* FROM d */ FROM a FOR UPDATE SKIP LOCKED": "a",
+        "SELECT * FROM (SELECT SUBSTRING(x FROM 1) FROM a) s": "a",
+        "SELECT SUBSTRING(x FROM y)": None,
+    }
+    expression = f"{json.dumps([*cases])}.map((one) => own.readStatement(one, '').table)"
+    assert call_probe(spool, "statements.cjs", expression) == [*cases.values()]
+
+
 def test_literals_are_masked_and_names_are_kept(spool):
     cases = [
         (

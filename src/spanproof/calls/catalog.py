@@ -17,6 +17,8 @@ import msgspec
 from msgspec import Meta, Struct
 from msgspec.structs import replace
 
+from spanproof.probe.tables import find_tables
+
 VERSION: Final = 2
 
 Kind = Literal["", "few", "time", "long"]
@@ -163,6 +165,6 @@ def is_for_administrators(path: str) -> bool:
 
 def name_inserted_table(statement: str) -> str:
     """Return it in lower case and without its schema, or "" if the statement inserts nothing."""
-    name = r'(?:"[^"]++"|`[^`]++`|[\w$]++)'
-    pattern = rf"(?i)\b(?:INSERT|REPLACE)(?:\s++\w++){{0,2}}?\s++INTO\s++(?:{name}\.)?({name})"
-    return found[1].strip('"`').lower() if (found := re.search(pattern, statement)) else ""
+    if not re.search(r"(?i)\b(?:INSERT|REPLACE)\s", statement):  # SELECT has an INTO too
+        return ""
+    return next((one.name.lower() for one in find_tables(statement) if one.clause == "INTO"), "")

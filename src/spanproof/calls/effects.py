@@ -18,6 +18,7 @@ from spanproof.arrays import Int32, Mask
 from spanproof.calls import statements
 from spanproof.calls.cache_commands import Action, read_command, split_words
 from spanproof.calls.requests import Requests
+from spanproof.probe.tables import find_tables
 from spanproof.table.grouping import Groups
 from spanproof.table.texts import Style, Texts, combine_texts, list_distinct
 from spanproof.vocabulary.otlp import SpanKind
@@ -38,7 +39,6 @@ _CLAIMS: Final = (
     r"|^BEGIN (?:IMMEDIATE|EXCLUSIVE)\b|^(?:LOCK|DELETE|EVAL\w*|FCALL|GETDEL|GETSET|SADD|[SZL]REM"
     r"|XREADGROUP|\w*(?:POP|MOVE)\w*|find\w*And\w+)\b"
 )
-_TABLE: Final = r"(?i)\b(?:FROM|JOIN|INTO|UPDATE) (?:\w+\.)?(\w+)"
 _INCREMENT: Final = r"\b(\w+) ?= ?\(?(?:\w+\.)?\1 ?[-+*]"
 _BY_KEY: Final = r"(?i)(?:id|pk|key|name|email|slug) ?(?:=|IN\b|BETWEEN\b|%)|\bOFFSET\b"
 
@@ -127,15 +127,16 @@ def _read_step(template: str, mode: str, method: str, path: str, sent: str) -> S
     if mode or _has_word(path, _LOCK):
         return Step(Role.CLAIM)
     if shape := _simplify(template):
-        step = _read_query(shape) if statements.is_sql(shape) else _read_command(template)
+        step = _read_query(template, shape) if statements.is_sql(shape) else _read_command(template)
         is_lock = _has_word(" ".join(step.data), _LOCK) or re.search(_CLAIMS, shape)
         return step._replace(role=Role.CLAIM) if is_lock else step
     adds = sent or (method.upper() in ("POST", "PATCH") and not _has_word(path, _ONLY_ASKS))
     return Step(Role.ADD if adds and not _has_word(sent or path, _OF_A_PROCESS) else Role.NONE)
 
 
-def _read_query(shape: str) -> Step:
-    tables, (head, condition) = frozenset(re.findall(_TABLE, shape)), _split_at_where(shape)
+def _read_query(template: str, shape: str) -> Step:
+    tables = frozenset(table.name for table in find_tables(template))
+    head, condition = _split_at_where(shape)
     if not statements.is_write(shape):
         # Rows that are selected by worker or shard are this run's own.
         return Step(Role.CLAIM if _has_word(condition, _OF_A_PROCESS) else Role.READ, tables)

@@ -19,6 +19,7 @@ from spanproof.calls.forests import subtree_maxima
 from spanproof.calls.requests import Requests
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
+from spanproof.probe.tables import find_tables
 from spanproof.table.attribute_columns import AttributeColumns
 from spanproof.table.grouping import mask_of
 from spanproof.table.texts import Texts
@@ -30,7 +31,6 @@ _SQL: Final = re.compile(
     r"(?is)[\s\"(]*+(?:SELECT\s.{1,3000}?\sFROM\s|INSERT\s+(?:\w+\s+){0,2}INTO\s|DELETE\s+FROM\s"
     r"|UPDATE\s+\S+\s+(?:\w+\s+){0,2}SET\s)"
 )
-_TABLE: Final = re.compile(r"(?i)\b(?:FROM|INTO|UPDATE)\s++(?:[\w\"`\[\]]++\.){0,2}[\"`\[]?(\w+)")
 _EVENTS_MAX: Final = 3  # of one query: its preparation, its start and its end
 _VERBS: Final = (b"select", b"insert", b"delete", b"update")
 _MAY_HOLD_SQL: Final = re.compile(r"(?i)sql|query|statement|stmt|^(?:message|resource\.name)$")
@@ -196,8 +196,8 @@ def _count_subjects(entries: np.ndarray, statements: Texts) -> Counter[tuple[int
 
 
 def _hash_table(statement: str) -> int:
-    found = _TABLE.search(statement)
-    return zlib.crc32(found[1].lower().encode()) >> 1 if found else 0
+    found = next(find_tables(statement), None)
+    return zlib.crc32(found.name.lower().encode()) >> 1 if found else 0
 
 
 def _may_hold_sql(key: str) -> bool:

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from functools import lru_cache
 from typing import Final
 
 from .objects import get_class_name
 from .origins import Origin
+from .tables import find_tables
 
 _LISTS_MAX: Final = 200
 
@@ -38,7 +38,14 @@ class RowCounts:
         return " ".join(f"{name}={n}" for name, n in sorted(counted | self._sizes) if name)
 
 
-@lru_cache(256)
+@lru_cache(512)
 def _find_table(statement: str) -> str:
-    found = re.search(r"""(?i)\bFROM\s+([\w."`]+)""", statement)
-    return re.sub('["`]', "", found[1]) if found else ""
+    """Return the one that its rows come from. A space would end the name in `describe`."""
+    inner = ""
+    for table in find_tables(statement):
+        if table.clause == "FROM":
+            name = table.path.replace(" ", "_")
+            if not table.is_inner:
+                return name
+            inner = inner or name
+    return inner

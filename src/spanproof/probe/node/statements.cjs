@@ -37,6 +37,24 @@ const ABOUT_SCHEMA =
 // How Knex, Sequelize and TypeORM set up a connection.
 const SET_UP =
   /^(?:SELECT (?:\* FROM )?(?:version|current_schema|(?:current_)?database)\(\)|SET (?:client_min_messages|standard_conforming_strings|time.zone)|WITH ranges AS \(\s*SELECT pg_range)/i;
+const SOURCE = /[()]|\bSELECT\b|\bDISTINCT\s+FROM\b|\bFROM\s+([\w."`]+)/gi;
+
+/** The table that the rows come from. Node cannot import tables.py, which finds all of them. */
+function findTable(words) {
+  const isQuery = [true]; // at each depth; the FROM of a call such as EXTRACT leads to no table
+  let inner;
+  for (const [token, path] of words.matchAll(SOURCE)) {
+    if (token === "(") isQuery.push(false);
+    else if (token === ")") isQuery.pop();
+    else if (token.toUpperCase() === "SELECT") isQuery[isQuery.length - 1] = true;
+    else if (path && isQuery.at(-1)) {
+      const name = path.replace(/["`]/g, "");
+      if (isQuery.length === 1) return name;
+      inner ??= name;
+    }
+  }
+  return inner;
+}
 
 function parse(statement, tokens) {
   const literals = [];
@@ -52,7 +70,7 @@ function parse(statement, tokens) {
     text,
     literals: [statement.slice(TEXT_MAX), ...literals].join("\0"),
     sources: listSources(marked, literals),
-    table: /\bFROM\s+([\w."`]+)/i.exec(words)?.[1].replace(/["`]/g, ""),
+    table: findTable(words),
     isSetUp: SET_UP.test(words),
     isAboutSchema: ABOUT_SCHEMA.test(words),
   };

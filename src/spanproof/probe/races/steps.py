@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 from ..files import APPLICATION, USER, find_installed
 from ..places import rank_path, walk_frames
 from ..statements import drop_comments, mask_whole, read_statement
+from ..tables import find_tables, list_outer_first
 from ..writes import is_write
 from .copies.base import Route
 from .copies.postgres_clients import read_state
@@ -77,10 +78,8 @@ def read_sql(statement: str, route: Route) -> Statement:
     verb, masked, _literals = read_statement(statement, "")
     text = drop_comments(masked)
     action = _choose_action(verb, mask_whole(statement, ""))
-    found = [*re.finditer(r'(?i)\b(?:FROM|INTO|UPDATE) (?:[\w"]+\.)?"?(\w+)', text)]
-    if action != WRITE:  # a subquery among the columns stands before the query's own table
-        found.sort(key=lambda one: text.count("(", 0, one.end()) > text.count(")", 0, one.end()))
-    sources = [one[1] for one in found]
+    found = find_tables(text) if action == WRITE else list_outer_first(text)  # WITH may write
+    sources = [table.name for table in found]
     words = [word.lower().strip('"') for word in sources + re.findall(r'"[^"]*"|\w+', statement)]
     has_routine = not {name.lower() for name in route.routines}.isdisjoint(words)
     if action == READ and has_routine:  # a view or a function may read any table

@@ -4,21 +4,21 @@ from __future__ import annotations
 
 import _socket
 import os
-import re
 from collections import deque
 from collections.abc import Iterable
 from contextlib import closing, suppress
+from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
 from ... import otlp, spool
 from ...spans import Span
 from ...system import Held
+from ...tables import find_tables
 from .messages import DevChannel, Visit
 
 if TYPE_CHECKING:
     from .recordings import Recording
 
-_TABLE: Final = r'(?i)\b(?:FROM|JOIN|INTO|UPDATE)\s+(?:[\w"]+\.)?"?(\w+)'
 _READERS_MAX: Final = 5000  # that are remembered between two requests that write
 _SENDING_SECONDS_MAX: Final = 1
 
@@ -53,7 +53,12 @@ def describe_request(recording: Recording, span: Span, status: int) -> Visit:
 
 
 def list_tables(statements: Iterable[str]) -> dict[str, None]:
-    return dict.fromkeys(name for text in statements for name in re.findall(_TABLE, text))
+    return dict.fromkeys(name for text in statements for name in _name_tables(text))
+
+
+@lru_cache(512)  # every request asks
+def _name_tables(statement: str) -> tuple[str, ...]:
+    return tuple(table.name for table in find_tables(statement))
 
 
 def note_writer(visit: Visit) -> None:

@@ -9,10 +9,10 @@ from typing import Final
 from spanproof.diagnosis.races.ranking import is_incidental, is_log, is_session
 from spanproof.probe.races.model import Change, Row
 from spanproof.probe.races.serving.messages import Visit
+from spanproof.probe.tables import find_tables
 from spanproof.serve.dev.races.tasks import Candidate, RowId
 
 _WHOLE_ROW: Final = "*"  # stands for the columns of a deleted row
-_UPDATED: Final = r'(?im)^\s*(?:UPDATE|DELETE FROM)\s+(?:[\w"]+\.)?"?(\w+)'
 _REFERENCE: Final = r"_id$|[a-z]Id$"
 
 
@@ -132,8 +132,9 @@ def list_forestallers(
 
     A conditional UPDATE that finds no row is a check that has stopped it.
     """
-    updated = re.findall(_UPDATED, "\n".join(candidate.visit.writes))
-    idle = set(updated) - {change.table for change in changes}
+    idle = {_name_updated(text) for text in candidate.visit.writes} - {
+        change.table for change in changes
+    }
     found = [
         other
         for other in earlier
@@ -141,6 +142,12 @@ def list_forestallers(
         if any(row.table in idle and columns for row, columns in other.rows.items())
     ]
     return [*{other.visit.request.is_delivery: other for other in found}.values()]
+
+
+def _name_updated(statement: str) -> str:
+    if not re.match(r"(?i)\s*(?:UPDATE|DELETE)\b", statement):
+        return ""
+    return next((table.name for table in find_tables(statement)), "")
 
 
 def list_changed_columns(change: Change) -> list[str]:
