@@ -19,7 +19,7 @@ from spanproof.errors import TraceError
 from spanproof.formats.answers import quoted
 from spanproof.formats.json_values import Fields
 from spanproof.formats.printed.streams import without
-from spanproof.formats.timestamps import rfc3339_ns
+from spanproof.formats.timestamps import dated_ns
 
 FORMAT: Final = "collector-debug"
 
@@ -42,7 +42,7 @@ _HEADING: Final = re.compile(rf"Events:|Links:|{_ENTITIES}|\w++ SchemaURL:.*")
 _FIELD: Final = re.compile(r"(?:-> )?(\w++(?: \w++)?) *+:(?: (.*))?")
 _ALIGNED: Final = re.compile(r" {4}(?:\w[\w ]{14}|Dropped\w++):| {5}-> ")
 _TYPED: Final = re.compile(r": ([A-Za-z_]{3,7})\(")
-_TIME: Final = re.compile(r"(\d{4}-\d\d-\d\d) ([\d:.]{8,18}) ([+-]\d\d)(\d\d)(?: \S+)?")
+_TIME: Final = re.compile(r"(\S+ [\d:.]{8,18} [+-]\d{4})(?: \S+)?")
 _FIELDS: Final = {
     "Trace ID": "traceId",
     "Parent ID": "parentSpanId",
@@ -293,7 +293,7 @@ def _time(text: str) -> int | str:
     """Nanoseconds of a time as Go prints it; what is none stays, for OTLP's reader to refuse."""
     if found := _TIME.fullmatch(text):
         try:
-            return rfc3339_ns("{}T{}{}:{}".format(*found.groups()), "")
+            return dated_ns(found[1], "")
         except TraceError:
             pass
     return text
