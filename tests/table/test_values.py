@@ -13,7 +13,8 @@ from tests.support.properties import examples
 from tests.support.strategies import UNKNOWN, any_values
 
 from spanproof.errors import TraceError
-from spanproof.table.values import fields, parsed, python_value
+from spanproof.table.values import fields, python_value
+from spanproof.vocabulary.protobuf import read_varint, varint
 
 
 def official(value: AnyValue) -> Any:
@@ -57,7 +58,7 @@ def test_damaged_values_are_accepted_by_both_or_by_neither(value, other, data):
         expected = official(AnyValue.FromString(bytes(wire)))
     except DecodeError:
         with pytest.raises(TraceError):
-            parsed(bytes(wire))
+            python_value(bytes(wire))
     else:
         assert same(python_value(bytes(wire)), expected)
 
@@ -74,18 +75,21 @@ def test_a_member_given_twice_merges_unless_another_came_between():
 def test_depth_is_bounded():
     value = b""
     for _ in range(49):
-        value = bytes([0x0A]) + json_free_varint(len(value)) + value
-        value = bytes([0x2A]) + json_free_varint(len(value)) + value
-    assert parsed(value).member == 5
+        value = bytes([0x0A]) + varint(len(value)) + value
+        value = bytes([0x2A]) + varint(len(value)) + value
+    assert str(python_value(value)) == "[" * 49 + "None" + "]" * 49
     for _ in range(2):
-        value = bytes([0x0A]) + json_free_varint(len(value)) + value
-        value = bytes([0x2A]) + json_free_varint(len(value)) + value
+        value = bytes([0x0A]) + varint(len(value)) + value
+        value = bytes([0x2A]) + varint(len(value)) + value
     with pytest.raises(TraceError, match="nested deeper than 100"):
-        parsed(value)
+        python_value(value)
 
 
-def json_free_varint(number: int) -> bytes:
-    return bytes([number]) if number < 128 else bytes([number & 127 | 128, number >> 7])
+@pytest.mark.parametrize("number", [0, 127, 128, 2**35 - 1, 2**35, 2**64 - 1])
+def test_a_varint_is_read_only_if_it_ends_in_time(number):
+    wire = b"\xff" + varint(number)
+    assert read_varint(wire + b"\x01", 1, len(wire)) == (number, len(wire))
+    assert read_varint(wire, 1, len(wire) - 1) == (0, -1)
 
 
 def test_whole_fields_come_with_their_contents():

@@ -18,6 +18,7 @@ import pyarrow as pa
 from spanproof.errors import TraceError
 from spanproof.formats.source import gunzip, unzstd
 from spanproof.serve.limits import Limits, Reservation
+from spanproof.vocabulary.protobuf import read_varint
 
 Claim: TypeAlias = Callable[[int], None]
 """Accounts for that many more unpacked bytes, or raises RefusalError."""
@@ -84,11 +85,7 @@ def _read_lz4(body: bytes) -> Iterator[bytes]:
 
 def _unpack_snappy(block: bytes, claim: Claim) -> bytes:
     """A block begins with its unpacked size, as a varint of at most five bytes."""
-    size = 0
-    for place, byte in enumerate(block[:5]):
-        size |= (byte & 0x7F) << 7 * place
-        if byte < 0x80:
-            break
+    size, _after = read_varint(block, 0, 5)
     claim(size)
     try:
         data: bytes = pa.decompress(block, size, "snappy", asbytes=True)

@@ -11,6 +11,7 @@ from spanproof.table.interning import Numbering
 from spanproof.table.table import Table
 from spanproof.table.views import valid
 from spanproof.vocabulary.otlp import Message, WireType
+from spanproof.vocabulary.protobuf import read_varint
 
 MISSING: Final = -2
 SPAN_BYTES: Final = 8
@@ -41,10 +42,7 @@ def raw_ids(table: Table, batch: str, column: str) -> dict[int, bytes]:
 
 def _content(wire: bytes) -> bytes:
     """What a length-delimited field contains; its tag (of one byte) and length taken off."""
-    at = 1
-    while wire[at] & 0x80:
-        at += 1
-    return wire[at + 1 :]
+    return wire[read_varint(wire, 1, 11)[1] :]
 
 
 def number_ids(*columns: Ids) -> list[Int32]:

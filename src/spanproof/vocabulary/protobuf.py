@@ -25,6 +25,17 @@ def varint(number: int) -> bytes:
     return bytes(written)
 
 
+def read_varint(data: bytes | memoryview, at: int, end: int) -> tuple[int, int]:
+    """(the number at `at`, the position after it), or (0, −1) if it does not end before `end`."""
+    value = shift = 0
+    for byte in data[at:end]:
+        value |= (byte & 0x7F) << shift
+        shift += 7
+        if byte < 0x80:
+            return value & 2**64 - 1, at + shift // 7
+    return 0, -1
+
+
 def encoded(value: Any) -> bytes:
     """The AnyValue of a value, as the column `ser` keeps it. O(bytes · depth)."""
     match value:

@@ -18,6 +18,7 @@ from spanproof.errors import LimitError, TraceError, exceeded_size
 from spanproof.formats.framed_json import cut_off
 from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.source import allowance, unzstd
+from spanproof.vocabulary.protobuf import read_varint
 
 SINGLE, VARINT, BE32, BE32_ZSTD = (
     "otlp-protobuf",
@@ -27,19 +28,22 @@ SINGLE, VARINT, BE32, BE32_ZSTD = (
 )
 _ZSTD = b"\x28\xb5\x2f\xfd"
 _FIRST_TAG = 0x0A  # field 1 with a length: resource_spans, and its like in other signals
+_FIXED_BYTES = {1: 8, 5: 4}  # by wire type
+LENGTH_BYTES_MAX = 5  # of the varint of a tag or a length
 
 
-def varint_at(data: Bytes, at: int, end: int) -> tuple[int, int]:
-    """(value, position after it) of at most five bytes; position −1 if there is none."""
-    value = shift = 0
-    while at < end and shift < 35:
-        byte = int(data[at])
-        at += 1
-        value |= (byte & 0x7F) << shift
-        shift += 7
-        if byte < 0x80:
-            return value, at
-    return 0, -1
+def measure_field(data: bytes | memoryview, at: int, end: int) -> tuple[int, int, int]:
+    """(tag, where its content begins, its length). It begins at −1 if it is broken or a group."""
+    tag, at = read_varint(data, at, min(end, at + LENGTH_BYTES_MAX))
+    if tag < 8 or tag & 7 not in (0, 1, 2, 5):
+        return tag, -1, 0
+    if tag & 7 in _FIXED_BYTES:
+        return tag, at, _FIXED_BYTES[tag & 7]
+    if tag & 7 == 2:
+        size, at = read_varint(data, at, min(end, at + LENGTH_BYTES_MAX))
+        return tag, at, size
+    _value, after = read_varint(data, at, min(end, at + 10))
+    return (tag, -1, 0) if after < 0 else (tag, at, after - at)
 
 
 def fields(data: Bytes, at: int, end: int) -> Iterator[tuple[int, int, int, int]]:
@@ -47,25 +51,12 @@ def fields(data: Bytes, at: int, end: int) -> Iterator[tuple[int, int, int, int]
 
     Ends early, without the last field, where the bytes are no message; groups are not entered.
     """
+    view = data.data
     while at < end:
-        tag, at = varint_at(data, at, end)
-        wire = tag & 7
-        if at < 0 or tag >> 3 == 0 or wire in (3, 4, 6, 7):
+        tag, at, size = measure_field(view, at, end)
+        if at < 0 or size > end - at:
             return
-        if wire == 2:
-            size, at = varint_at(data, at, end)
-            if at < 0 or size > end - at:
-                return
-        elif wire == 0:
-            size, begin = 0, at
-            while begin + size < end and data[begin + size] > 0x7F and size < 9:
-                size += 1
-            size += 1
-        else:
-            size = 8 if wire == 1 else 4
-        if size > end - at:
-            return
-        yield tag >> 3, wire, at, at + size
+        yield tag >> 3, tag & 7, at, at + size
         at += size
 
 
@@ -93,7 +84,7 @@ def recognise(data: Bytes) -> str | None:
     single = data[0] == _FIRST_TAG
     if single and is_message(data, 0, n):
         return SINGLE
-    size, begin = varint_at(data, 0, n)
+    size, begin = read_varint(data.data, 0, LENGTH_BYTES_MAX)
     if begin > 0 and 0 < size <= n - begin and is_message(data, begin, begin + size):
         return VARINT
     return SINGLE if single else None

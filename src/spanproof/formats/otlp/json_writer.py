@@ -15,7 +15,7 @@ import numpy as np
 from spanproof.formats.otlp.json_texts import Speller
 from spanproof.formats.otlp.protobuf_writer import Messages, check_size
 from spanproof.table.batches import Batches
-from spanproof.table.values import parsed
+from spanproof.table.values import python_value
 from spanproof.vocabulary.otlp import Message
 
 
@@ -69,7 +69,7 @@ def _write_requests(table: Batches, n_requests: int | None) -> Iterator[bytes]:
     for name, schema in table.signal.schemas.items():
         if "ser" in schema.names:  # these encodings are copied unread, and a file may be damaged
             for wire in getattr(table, name)["ser"].drop_null().unique().to_pylist():
-                parsed(wire)
+                python_value(wire)
     messages = Messages(table)
     for rows in (messages.resources, messages.scopes, messages.records):
         check_size(int(rows.sizes.max(initial=0)))

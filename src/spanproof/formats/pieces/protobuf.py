@@ -20,11 +20,10 @@ from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.pieces.content import END, Content, Room
 from spanproof.formats.pieces.piece import Piece, Segment
 from spanproof.formats.source import allowance, unzstd
-from spanproof.vocabulary.protobuf import varint
+from spanproof.vocabulary.protobuf import read_varint, varint
 
 _ITEM_TAGS: Final = (0x0A, 0x12, 0x12)  # of the resources, scopes and records within a request
 _HEADER_MAX: Final = 15
-_FIXED: Final = {1: 8, 5: 4}  # bytes, by wire type
 
 
 class _Unit(NamedTuple):
@@ -38,36 +37,20 @@ class _Unit(NamedTuple):
 
 def guess_framing(head: bytes) -> str:
     """The framing of uncompressed messages, if the first is longer than `head`; else ""."""
-    size, begin = _varint(head, 0)
+    size, begin = read_varint(head, 0, frames.LENGTH_BYTES_MAX)
     if int.from_bytes(head[:4]) + 4 > len(head) and head[0] < 0x80 and head[4:5] == b"\n":
         return frames.BE32
     is_varint = begin > 0 and head[begin : begin + 1] == b"\n" and begin + size > len(head)
     return frames.VARINT if is_varint else ""
 
 
-def _varint(data: bytes, at: int, most: int = 5) -> tuple[int, int]:
-    """(value, position after it); the position is −1 if there is none."""
-    value = 0
-    for i, byte in enumerate(data[at : at + most]):
-        value |= (byte & 0x7F) << 7 * i
-        if byte < 0x80:
-            return value, at + i + 1
-    return 0, -1
-
-
 def _measure(head: bytes, framing: str) -> tuple[int, int, int]:
     """(tag, length of the header, length of the body); the header's is −1 if it is broken."""
     if framing == frames.VARINT:
-        return 0, *_varint(head, 0)[::-1]
+        return 0, *read_varint(head, 0, frames.LENGTH_BYTES_MAX)[::-1]
     if framing != frames.SINGLE:
         return 0, 4 if len(head) >= 4 else -1, int.from_bytes(head[:4])
-    tag, at = _varint(head, 0)
-    if at < 0 or tag < 8 or tag & 7 not in (0, 1, 2, 5):
-        return tag, -1, 0
-    if tag & 7 in _FIXED:
-        return tag, at, _FIXED[tag & 7]
-    size, body = _varint(head, at, 5 if tag & 7 else 10)
-    return tag, body, size if tag & 7 else 0
+    return frames.measure_field(head, 0, len(head))
 
 
 def _walk(content: Content, framing: str, at: int, end: int) -> Iterator[_Unit]:

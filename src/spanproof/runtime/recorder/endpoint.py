@@ -35,6 +35,7 @@ from spanproof.runtime.recording import here
 from spanproof.table import Table
 from spanproof.table.values import fields
 from spanproof.version import VERSION
+from spanproof.vocabulary.protobuf import read_varint
 
 REQUEST_MAX: Final = 4 * 2**20
 """Bytes of a request before compression; a single span that is larger is sent alone."""
@@ -140,7 +141,7 @@ def _rejected(answer: bytes) -> int:
         count = {number: content for number, _kind, content in fields(partial)}.get(1, b"")
     except TraceError:
         return 0
-    return sum((byte & 0x7F) << 7 * i for i, byte in enumerate(count[:10]))
+    return read_varint(count, 0, 10)[0]
 
 
 def _rejected_in_json(answer: bytes, key: str) -> int:
