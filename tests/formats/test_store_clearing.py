@@ -22,7 +22,7 @@ from tests.support.stores import (
 from spanproof.findings.skipped import EVICTED
 from spanproof.formats.how import How
 from spanproof.formats.store import disk
-from spanproof.formats.store.directory import Mark, locate_index, parse_names, read_marks
+from spanproof.formats.store.directory import Mark, locate_index, read_marks
 from spanproof.formats.store.input import read_stored
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.writer import StoreUnavailableError
@@ -111,8 +111,6 @@ def test_a_crash_at_any_step_of_deleting_keeps_all_or_nothing(tmp_path, monkeypa
         writer.clear("delete")
     assert len(states) >= 4
     for n, files in enumerate(states):
-        released = parse_names(name for name in files if not name.startswith("deleted"))
-        assert released.evicted.end or sum(name.endswith(".segment") for name in files) == 2
         with open_writer(copy := write_files(tmp_path / str(n), files)) as writer:
             pass
         usage = StoreReader(copy).usage()

@@ -72,11 +72,6 @@ def shop(tmp_path_factory):
         yield tools, paths
 
 
-def drop_ids(text):
-    """A server names a finding by its fingerprint, and a report by its identity."""
-    return re.sub(r"(findings? |\[\S+ |, )[0-9a-f]{16}\b", r"\1ID", text)
-
-
 @pytest.mark.extended
 @pytest.mark.parametrize(
     "arguments",
@@ -102,7 +97,7 @@ def test_a_search_of_files_agrees_with_that_of_the_server(arguments, shop):
     tools, paths = shop
     theirs = tools.ask("search", **arguments)
     assert "0 matching" not in theirs.partition(OPENING)[2][:12]
-    assert drop_ids(tools.ask("search", paths=paths, **arguments)) == drop_ids(theirs)
+    assert tools.ask("search", paths=paths, **arguments) == theirs
 
 
 @pytest.mark.extended
@@ -113,7 +108,7 @@ def test_a_trace_and_the_findings_of_files_agree_with_those_of_the_server(shop):
     assert ours == theirs != []
     trace_id = re.search(r"example: trace (\w{8})", listed[0])[1]
     trees = tools.ask("trace", id=trace_id), tools.ask("trace", id=trace_id, paths=paths)
-    ours, theirs = (re.findall(r"(?m)^ *\w{16} .*", drop_ids(text)) for text in trees)
+    ours, theirs = (re.findall(r"(?m)^ *\w{16} .*", text) for text in trees)
     assert ours == theirs != []
     assert "no request in the window after" in tools.fail("compare", at="2026-12-26T18:08Z")
 

@@ -9,7 +9,6 @@ from spanproof import Harm, Severity, UsageError
 from spanproof.findings.faults import NamedFinding, identify
 from spanproof.findings.harm import Impact
 from spanproof.findings.spans import SpanLine
-from spanproof.report.fingerprints import fingerprint
 from spanproof.report.known import (
     baseline_of,
     known,
@@ -27,7 +26,7 @@ SPAN = SpanLine(span_id="01", service="", name="GET", kind="server", start_ns=0,
 
 
 def make_finding(key, code=LOOP, *, subject="", services=("shop",), is_minor=False, **fields):
-    """Its identity is made of its key, and its fingerprint of its subject."""
+    """Its identity is made of its key."""
     return NamedFinding(
         code=code,
         severity=Severity.NOTE,
@@ -64,6 +63,8 @@ LACKING = {
 def write(tmp_path):
     def write(*listed, release="today", **changes):
         def keep(fields):
+            if "identity" in fields and "identity" in LACKING[release]:
+                fields["fingerprint"] = fields["identity"]
             return {key: value for key, value in fields.items() if key not in LACKING[release]}
 
         content = json.loads(baseline_of(listed)[0], object_hook=keep) | changes
@@ -183,8 +184,6 @@ def test_the_file_lists_each_series_once_and_in_order():
     def describe(finding):
         return {
             "code": LOOP,
-            "subject": finding.subject,
-            "fingerprint": fingerprint(finding),
             "names": finding.key,
             "identity": identify(finding),
         }
@@ -200,13 +199,9 @@ def test_the_file_lists_each_series_once_and_in_order():
     assert (n_faults, baseline_of(reversed(findings))) == (3, (text, 3))
 
 
-@pytest.mark.parametrize("has_identities", [True, False])
-def test_an_entry_is_minor_unless_its_own_fault_was_also_serious(has_identities):
-    """Two faults may share a fingerprint. A server's oldest faults have nothing else."""
-    minor = make_finding("other", subject=BOOKS.subject, is_minor=True) if has_identities else TAGS
-    entries = [*list_entries(BOOKS), *list_entries(make_minor(minor))]
-    if not has_identities:
-        entries = [entry._replace(identity="") for entry in entries]
+def test_an_entry_is_minor_unless_its_own_fault_was_also_serious():
+    minor = make_minor(TAGS)
+    entries = [entry for one in (BOOKS, make_minor(BOOKS), minor) for entry in list_entries(one)]
     listed = json.loads(write_baseline(entries))["findings"]
     assert {entry["names"]: "minor" in entry for entry in listed} == {
         BOOKS.key: False,
@@ -254,7 +249,7 @@ def test_a_partial_run_may_write_a_baseline_but_replace_none(write, tmp_path):
 
 
 def test_the_file_hides_a_credential_and_keeps_a_placeholder():
-    secret = make_finding("password=hunter2", subject="password=hunter2")
-    plain = make_finding("b", subject="SELECT a FROM t WHERE id = ?")
+    secret = make_finding("password=hunter2")
+    plain = make_finding("SELECT a FROM t WHERE id = ?")
     text = baseline_of([secret, plain])[0]
     assert ("hunter2" in text, "WHERE id = ?" in text) == (False, True)

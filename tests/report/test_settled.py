@@ -1,4 +1,4 @@
-"""Settled once: `[check]` in spanproof.toml, ignored codes, baselines and fingerprints."""
+"""Settled once: `[check]` in spanproof.toml, ignored codes, baselines and identities."""
 
 from __future__ import annotations
 

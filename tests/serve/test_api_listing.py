@@ -115,15 +115,3 @@ def test_a_list_that_runs_out_of_time_has_the_newest_and_says_so(store, key):
     body = store.get(f"/api/v3/{key}")[1]
     assert ("new" in str(body[key]), "old" in str(body[key])) == (True, False)
     assert "ask again" in body["error"]["message"]
-
-
-def test_only_the_files_of_an_old_catalog_are_removed(tmp_path):
-    listing.remove_catalog(tmp_path)
-    (tmp_path / "catalog").mkdir()
-    for name in ("catalog.sqlite", "catalog.sqlite-wal", "mine.txt"):
-        (tmp_path / "catalog" / name).touch()
-    listing.remove_catalog(tmp_path)
-    (own,) = (tmp_path / "catalog").iterdir()
-    own.unlink()
-    listing.remove_catalog(tmp_path)
-    assert not (tmp_path / "catalog").exists()

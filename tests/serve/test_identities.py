@@ -1,4 +1,4 @@
-"""The server tells faults apart by their identities, and stores them under their fingerprints."""
+"""The server tells faults apart by their identities, as a report does."""
 
 import pytest
 from tests.support.judged_store import STATUS, judged_store, make_options
@@ -6,7 +6,8 @@ from tests.support.loop_worlds import AUTHOR, COVER, loop, storms
 from tests.support.request_worlds import Script
 
 import spanproof
-from spanproof.report.known import baseline_of, fingerprint
+from spanproof.findings.faults import identify
+from spanproof.report.known import baseline_of
 from spanproof.serve.faults.reading import StoredFaults
 
 pytestmark = pytest.mark.integration
@@ -26,13 +27,14 @@ def send_in_new_window(store, world):
     store.settle(1000)
 
 
-def test_storms_with_one_fingerprint_are_two_faults(store):
+def test_storms_against_two_hosts_are_two_faults_with_the_ids_of_a_report(store):
     for seed, place in enumerate((WEATHER, PAYMENTS, WEATHER, PAYMENTS)):
         send_in_new_window(store, storms(place, seed=seed))
         store.restart()
-    first, second = store.findings
-    assert first.fingerprint == fingerprint(storms(WEATHER).findings("pattern")[0])
-    assert second.fingerprint == second.identity != first.identity
+    reported = map(identify, storms(WEATHER, PAYMENTS).findings("pattern"))
+    assert sorted((one.fingerprint, one.identity) for one in store.findings) == [
+        (identity, identity) for identity in sorted(reported)
+    ]
     assert store.announced == ["pattern.retry_storm"] * 2
 
 

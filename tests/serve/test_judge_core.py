@@ -228,9 +228,7 @@ def test_a_baseline_hides_what_it_knows(tmp_path, quick):
     quick.send(*make_holed(1))
     quick.wait(8)
     baseline = tmp_path / "findings" / "baseline.json"
-    entry = (
-        f'{{"code": "structure.missing_parent", "fingerprint": "{quick.findings[0].fingerprint}"}}'
-    )
+    entry = f'{{"code": "structure.missing_parent", "identity": "{quick.findings[0].identity}"}}'
     baseline.write_text(f'{{"schema": "spanproof.baseline/1", "findings": [{entry}]}}')
     quick.options = make_options(only="structure", baseline=baseline)
     quick.restart()

@@ -1,10 +1,10 @@
-"""The judge knows which checks a mistake has stopped, also after a restart and an upgrade."""
+"""The judge knows which checks a mistake has stopped, also after a restart."""
 
 import msgspec
 
 from spanproof.serve.judge.state import State
 
-RELEASED = "stopped by a mistake in the check: KeyError"
+MISTAKE = "stopped by a mistake in the check: KeyError"
 
 
 def restore(**stored):
@@ -12,15 +12,10 @@ def restore(**stored):
 
 
 def test_the_words_of_a_reason_do_not_decide():
-    gaps = {"traces": [("mine", "it broke", 1), ("other", RELEASED, 1)]}
+    gaps = {"traces": [("mine", "it broke", 1), ("other", MISTAKE, 1)]}
     state = restore(open_unchecked=gaps, open_mistakes={"traces": [("mine", "it broke")]})
     assert list(state.list_mistakes()) == [("mine", "it broke")]
 
 
 def test_those_of_a_closed_window_are_past():
     assert list(restore(open_mistakes={"traces": [("mine", "it broke")]}).list_mistakes()) == []
-
-
-def test_the_state_of_a_release_has_only_reasons():
-    state = restore(open_unchecked={"traces": [("mine", RELEASED, 1), ("skew", "too few", 1)]})
-    assert list(state.list_mistakes()) == [("mine", RELEASED)]

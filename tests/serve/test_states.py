@@ -203,11 +203,11 @@ def test_requests_after_the_witness_of_a_history_are_not_clean(tmp_path, fault):
 
 def test_unreadable_decisions_are_set_aside_and_newer_ones_refused(tmp_path):
     decisions, lines = Decisions(tmp_path), []
-    (tmp_path / "decisions.json").write_text('{"version": 2}')
+    (tmp_path / "decisions.json").write_text('{"version": 3}')
     with pytest.raises(UsageError, match="newer"):
-        decisions.set_aside_unreadable(lines.append)
+        decisions.prepare(lines.append)
     (tmp_path / "decisions.json").write_text("{")
-    decisions.set_aside_unreadable(lines.append)
+    decisions.prepare(lines.append)
     assert (decisions.read().faults, len(lines)) == ({}, 1)
     assert (tmp_path / "decisions.unreadable").read_text() == "{"
 

@@ -11,8 +11,8 @@ from spanproof.findings import Verdict
 from spanproof.findings.faults import NamedFinding
 from spanproof.findings.spans import SpanLine
 from spanproof.recording.inputs import Input
-from spanproof.report.fingerprints import subject
 from spanproof.report.model import CheckResult, Report
+from spanproof.report.subjects import subject
 from spanproof.topics.registry import CODES
 
 T0 = 1_700_000_000_000_000_000

@@ -7,9 +7,10 @@ import sys
 
 import pytest
 from tests.support.dev_runs import DEV
+from tests.support.doors import wait_until
 from tests.support.inner_pytest import run_pytest
 from tests.support.paths import ROOT
-from tests.support.server import PATIENCE_S, clean_environment
+from tests.support.server import PATIENCE_S, clean_environment, running_server
 
 pytestmark = pytest.mark.integration
 
@@ -67,3 +68,25 @@ def test_a_new_loop_fails_if_the_release_would_have_found_it(project, setting, n
     if setting == "set":
         (project / "spanproof.toml").write_text("[check.thresholds]\nn-plus-one-in-tests = 2\n")
     run_plugin(project, setting).expect({"test_count": ["pattern.n_plus_one"]} if fails else {})
+
+
+def test_the_mutes_of_a_suite_still_match(project):
+    """One is of a loop without its relation, and one of a job that was named after a helper."""
+    subprocess.run(
+        [*DEV, "--data", "data", "--", sys.executable, "-m", "pytest", "shelves_tests.py"],
+        cwd=project,
+        env=clean_environment() | {"OTEL_SERVICE_NAME": "shop"},
+        capture_output=True,
+        timeout=PATIENCE_S,
+        check=False,
+    )
+    shutil.copy(project / "shelves.7cdb52b9.mutes", project / "data/decisions.json")
+    with running_server(project / "data") as server:
+
+        def list_states():
+            return [
+                (one["code"], one["state"]) for one in server.get_json("/api/findings")["findings"]
+            ]
+
+        wait_until(lambda: ("pattern.duplicate_query", "muted") in list_states())
+        assert {("pattern.n_plus_one", state) for state in ("muted", "open")} <= {*list_states()}

@@ -11,8 +11,8 @@ from tests.support.paths import ROOT
 from tests.support.transcript import TRANSCRIPT, Folder
 
 import spanproof
-from spanproof.report.fingerprints import restore_wording
 from spanproof.report.schema import schema
+from spanproof.report.subjects import restore_wording
 
 pytestmark = pytest.mark.integration
 

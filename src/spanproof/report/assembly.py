@@ -16,7 +16,6 @@ from spanproof.findings.frames import CodeFrame, parse_callers
 from spanproof.findings.harm import RARE_REQUESTS
 from spanproof.findings.rates import measure_rate
 from spanproof.findings.spans import NamedSpan
-from spanproof.report.fingerprints import subject
 from spanproof.report.fixed import leave_out_fixed
 from spanproof.report.judging import Judged
 from spanproof.report.keys_in_tests import may_have_missed
@@ -25,6 +24,7 @@ from spanproof.report.places import choose_source, describe_callers, describe_pl
 from spanproof.report.plan import Plan
 from spanproof.report.results import find_failing, result_of
 from spanproof.report.revisions import mark_later, spare_later
+from spanproof.report.subjects import subject
 from spanproof.report.symptoms import outline_unlisted
 from spanproof.report.unmatched import find_unmatched
 from spanproof.topics.registry import Registry

@@ -16,7 +16,6 @@ from spanproof.findings import Harm
 from spanproof.findings.credentials import hide_in_message
 from spanproof.findings.faults import NamedFinding, identify
 from spanproof.guards.reading import read_json
-from spanproof.report.fingerprints import fingerprint, subject
 from spanproof.report.keys_in_tests import (
     identify_as_released,
     is_before_release,
@@ -30,11 +29,13 @@ SCHEMA: Final = "spanproof.baseline/1"
 _WRITE: Final = "write one with spanproof check --write-baseline FILE"
 
 
-class _Entry(NamedTuple):
+class BaselineEntry(NamedTuple):
+    """The oldest entries have no `names`, and another hash in place of the `identity`."""
+
     code: str
-    identity: str  # its fingerprint, if it has nothing else
+    names: str
+    identity: str
     is_minor: bool
-    names: str  # "" if it has only a fingerprint
 
 
 class Known(NamedTuple):
@@ -125,17 +126,17 @@ def _find_later_codes(listed: frozenset[str]) -> frozenset[str]:
     return current - listed if listed <= current else frozenset()
 
 
-def _read(path: Path) -> tuple[list[_Entry], frozenset[str], dict[str, int]]:
+def _read(path: Path) -> tuple[list[BaselineEntry], frozenset[str], dict[str, int]]:
     """Return its entries, the codes that existed, and their revisions above 1."""
     content = read_json(str(path), _WRITE)
     with suppress(TypeError, KeyError):
         if content["schema"] == SCHEMA:
             entries = [
-                _Entry(
+                BaselineEntry(
                     str(one["code"]),
+                    str(one.get("names", "")),
                     str(one.get("identity") or one["fingerprint"]),
                     one.get("minor") is True,
-                    str(one.get("names", "")),
                 )
                 for one in content["findings"]
             ]
@@ -176,22 +177,11 @@ def refuse_other_file(target: str) -> None:
         ) from None
 
 
-class BaselineEntry(NamedTuple):
-    """`identity` is "" if only the fingerprint is known."""
-
-    code: str
-    subject: str
-    fingerprint: str
-    names: str
-    identity: str
-    is_minor: bool
-
-
 def list_entries(finding: NamedFinding) -> list[BaselineEntry]:
     """One for each of its series."""
     is_minor = finding.harm is Harm.MINOR
     return [
-        BaselineEntry(one.code, subject(one), fingerprint(one), one.key, identify(one), is_minor)
+        BaselineEntry(one.code, one.key, identify(one), is_minor)
         for one in finding.series or (finding,)
     ]
 
@@ -203,21 +193,14 @@ def baseline_of(findings: Iterable[NamedFinding]) -> tuple[str, int]:
     return write_baseline(entries), len(set(map(identify, findings)))
 
 
-def _hide_subject(text: str) -> str:
-    """It has `?` where a label has `{id}`, by which the rest of a key is recognised."""
-    label = text.replace("?", "{id}")
-    return hide_in_message(text if hide_in_message(label) == label else label)
-
-
 def write_baseline(entries: Sequence[BaselineEntry]) -> str:
     """Sorted, so that the text changes only with the entries."""
     from spanproof.drawing.json_text import written
 
-    serious = {(one.identity or one.fingerprint) for one in entries if not one.is_minor}
+    serious = {one.identity for one in entries if not one.is_minor}
     listed = [
-        dict(zip(BaselineEntry._fields, one[:-1], strict=False))
-        | {"subject": _hide_subject(one.subject), "names": hide_in_message(one.names)}
-        | ({} if (one.identity or one.fingerprint) in serious else {"minor": True})
+        {"code": one.code, "names": hide_in_message(one.names), "identity": one.identity}
+        | ({} if one.identity in serious else {"minor": True})
         for one in sorted({one._replace(is_minor=False) for one in entries})
     ]
     codes = sorted(BUILT_IN.list_codes())

@@ -14,10 +14,10 @@ from spanproof.formats.store.directory import damage_listeners
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.retention import Retention
 from spanproof.formats.store.writer import StoreWriter
-from spanproof.serve.api.listing import remove_catalog
 from spanproof.serve.api.openapi import add_openapi
 from spanproof.serve.api.routes import QueryApi
 from spanproof.serve.faults.findings import StoredFinding
+from spanproof.serve.faults.leftovers import remove_catalog
 from spanproof.serve.faults.reading import StoredFaults
 from spanproof.serve.faults.routes import DecisionRoutes
 from spanproof.serve.judge.messages import Served
@@ -110,7 +110,7 @@ class Workspace:
                 directory, options.retention, notify=self._notify, seal_bytes=options.segment_bytes
             )
             stack.callback(self._writer.close)
-            self._faults.decisions.set_aside_unreadable(self._notify)
+            self._faults.decisions.prepare(self._notify)
             if options.mutes:
                 self._faults.decisions.share_mutes(options.mutes, self._notify)
             remove_catalog(directory)

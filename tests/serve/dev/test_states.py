@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import pytest
 from msgspec.structs import replace
 from tests.support.edited_code import N_PLUS_ONE, make_case, make_request
+from tests.support.summaries import make_summary
 
 from spanproof.findings.fixes import Fix, parse_fix
 from spanproof.findings.spans import SourceLine
@@ -15,14 +16,11 @@ from spanproof.serve.faults.states import Decision, Exposure, Watch, assess_stat
 from spanproof.serve.faults.summaries import Arrival
 
 LAST_CASE = 5  # its position in the store
-KNOWN = SimpleNamespace(code=N_PLUS_ONE, identity="known", fingerprint="known")
-OTHER = SimpleNamespace(code=N_PLUS_ONE, identity="other", fingerprint="other")
-FORMER = SimpleNamespace(code=N_PLUS_ONE, identity="former", fingerprint="former")
-SUMMARY = SimpleNamespace(
-    last=Arrival(LAST_CASE, 0),
-    entries=[KNOWN],
-    description=SimpleNamespace(code=N_PLUS_ONE),
-    renamed={"known": ["former"]},
+KNOWN = SimpleNamespace(code=N_PLUS_ONE, identity="known")
+OTHER = SimpleNamespace(code=N_PLUS_ONE, identity="other")
+OUTSIDE_TESTS = SimpleNamespace(code=N_PLUS_ONE, identity="outside")
+SUMMARY = make_summary(
+    N_PLUS_ONE, [KNOWN], last=Arrival(LAST_CASE, 0), in_tests={"known": "outside"}
 )
 FIX = Fix(SourceLine("shop/views.py", 10), "where the books are selected, see a.py:3, too", 0)
 CARD = TerminalCard(
@@ -76,11 +74,11 @@ def test_requests_and_edits_decide_the_state(watch, state, change):
 @pytest.mark.parametrize(
     ("decision", "state", "is_due_to_change"),
     [
-        (Decision("muted", 0, [KNOWN]), "muted", True),
-        (Decision("muted", 0, [FORMER]), "muted", True),
-        (Decision("muted", 9, [OTHER]), "open", False),
-        (Decision("resolved", LAST_CASE + 1, []), "resolved", True),
-        (Decision("resolved", LAST_CASE, []), "regressed", False),
+        (Decision("muted", 0, N_PLUS_ONE, [KNOWN]), "muted", True),
+        (Decision("muted", 0, N_PLUS_ONE, [OUTSIDE_TESTS]), "muted", True),
+        (Decision("muted", 9, N_PLUS_ONE, [OTHER]), "open", False),
+        (Decision("resolved", LAST_CASE + 1, N_PLUS_ONE, []), "resolved", True),
+        (Decision("resolved", LAST_CASE, N_PLUS_ONE, []), "regressed", False),
     ],
 )
 def test_a_decision_holds_until_a_case_contradicts_it(decision, state, is_due_to_change):
@@ -89,7 +87,7 @@ def test_a_decision_holds_until_a_case_contradicts_it(decision, state, is_due_to
 
 
 def test_a_resolved_finding_that_came_back_can_be_fixed_again():
-    resolved = Decision("resolved", 0, [])
+    resolved = Decision("resolved", 0, N_PLUS_ONE, [])
     assert assess_state(SUMMARY, make_watch(change="fixed"), resolved).state == "not_seen"
 
 
@@ -97,8 +95,12 @@ def test_the_reason_begins_with_what_became_of_a_decision():
     def explain(decision):
         return find_state(SUMMARY, Watch(), decision).state_reason
 
-    assert explain(Decision("resolved", 0, [])).startswith("It came back after it was resolved. No")
-    assert explain(Decision("muted", 0, [OTHER])).startswith("It was muted, but now occurs")
+    assert explain(Decision("resolved", 0, N_PLUS_ONE, [])).startswith(
+        "It came back after it was resolved. No"
+    )
+    assert explain(Decision("muted", 0, N_PLUS_ONE, [OTHER])).startswith(
+        "It was muted, but now occurs"
+    )
 
 
 @pytest.mark.parametrize(

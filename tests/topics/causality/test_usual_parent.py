@@ -9,8 +9,9 @@ from tests.support.notation import Sketch, table_of
 from tests.support.properties import examples
 
 import spanproof
-from spanproof.findings.faults import identify
+from spanproof.findings import faults
 from spanproof.findings.verdicts import total
+from spanproof.table.identity import identify
 from spanproof.topics.causality.structure.orphans import count_parents, find_usual_parent
 
 pytestmark = pytest.mark.integration
@@ -57,7 +58,7 @@ def test_of_several_children_the_named_one_counts():
 
 def test_the_identity_is_that_of_the_release():
     named = orphan_finding(whole("a"), whole("b"))
-    assert identify(named) == identify(orphan_finding()) == "9f190ec40b460d5b"
+    assert faults.identify(named) == faults.identify(orphan_finding()) == "9f190ec40b460d5b"
 
 
 @st.composite

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import pytest
 from tests.support.field_worlds import CLIENT, CONSUMER, PRODUCER
 from tests.support.rule_scenes import API, WEB, Scene, at_line
+from tests.support.summaries import make_summary
 
 import spanproof
 from spanproof import Harm
@@ -151,7 +152,6 @@ def test_joined_commands_are_muted_if_each_was(muted, is_muted):
         scene = play(f"BEGIN, W, {', '.join(f'>DEL {key}' for key in keys)}, COMMIT")
         return list_entries(*spanproof.check(scene.table, only=CODE).findings)
 
-    mutes = {key: Decision("muted", 0, list_own(key)) for key in muted}
-    description, entries = SimpleNamespace(code=CODE, origin=""), list_own("menu", "index")
-    summary = SimpleNamespace(entries=entries, description=description, renamed={})
+    mutes = {key: Decision("muted", 0, CODE, list_own(key)) for key in muted}
+    summary = make_summary(CODE, list_own("menu", "index"))
     assert Decided(mutes).find(SimpleNamespace(id="", summary=summary)).covers(summary) == is_muted

@@ -10,6 +10,7 @@ from tests.support.field_worlds import CLIENT, SERVER
 from tests.support.loop_worlds import AUTHOR, WEB
 from tests.support.parts import check_in_parts
 from tests.support.request_worlds import Script
+from tests.support.summaries import make_summary
 
 import spanproof
 from spanproof.report import json_report, sarif
@@ -17,6 +18,7 @@ from spanproof.report.known import baseline_of, known, list_entries
 from spanproof.serve.faults.decisions import Decided
 from spanproof.serve.faults.identities import Identities
 from spanproof.serve.faults.states import Decision
+from spanproof.serve.faults.tables import IDENTITIES
 
 LOOP = "pattern.n_plus_one"
 
@@ -64,7 +66,7 @@ def test_a_baseline_and_the_alerts_of_a_loop_hold_for_its_origins(tmp_path):
 
 def test_one_origin_takes_over_a_stored_fault_and_the_other_gets_its_own(tmp_path):
     with closing(sqlite3.connect(":memory:")) as database:
-        database.execute("CREATE TABLE identities (identity PRIMARY KEY, fingerprint, fault)")
+        database.executescript(IDENTITIES)
         identities, [before] = Identities(database), check(AS_RELEASED).findings
         stored, origins = identities.assign_fault(before), check(TWO_ORIGINS).findings
         first, second = map(identities.assign_fault, origins)
@@ -74,27 +76,24 @@ def test_one_origin_takes_over_a_stored_fault_and_the_other_gets_its_own(tmp_pat
         [other] = check(("/a", [send(**{"spanproof.orm.name": "django"})] * 12)).findings
         assert identities.assign_fault(other) not in (first, second)
         (path := tmp_path / "known.json").write_text(baseline_of([before])[0])
-        assert identities.is_known(first, known((), path))
+        assert identities.is_known(first, known((), path), {})
 
 
 def test_an_origin_is_muted_if_each_of_its_loops_was():
     loops = [("/a", [send()] * 12), ("/b", [send(line=6)] * 12)]
-    mutes = {one.key: Decision("muted", 0, list_entries(one)) for one in check(*loops).findings}
+    mutes = {
+        one.key: Decision("muted", 0, LOOP, list_entries(one)) for one in check(*loops).findings
+    }
     [origin] = check(("/a", [load()] * 12), ("/b", [load()] * 12)).findings
-    description = SimpleNamespace(code=origin.code, origin=origin.key)
-    summary = SimpleNamespace(entries=list_entries(origin), description=description, renamed={})
+    summary = make_summary(LOOP, list_entries(origin), origin=origin.key)
     fault = SimpleNamespace(id="", summary=summary)
     assert Decided(mutes).find(fault).covers(summary)
     mutes.popitem()
     assert not Decided(mutes).find(fault).covers(summary)
-    effect = summary.entries[0]._replace(
-        code="pattern.duplicate_query", identity="1", fingerprint="2"
-    )
-    assert Decided({"": Decision("muted", 0, [effect])}).find(fault).covers(summary)
-    name = summary.entries[0].fingerprint
-    assert (
-        Decided({name: Decision("muted", 0, [effect, *summary.entries])}).find_name(fault) == name
-    )
+    for code, name in ((LOOP, "mute"), ("pattern.queue", "")):  # the loop may be only an effect
+        assert (
+            Decided({"mute": Decision("muted", 0, code, summary.entries)}).find_name(fault) == name
+        )
 
 
 @pytest.mark.integration

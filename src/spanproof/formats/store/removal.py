@@ -78,8 +78,6 @@ def sweep(directory: Path, files: StoreFiles) -> None:
     indexes = _list_folder(directory / INDEX)  # first, so that the listing has their files
     listing = files.refresh()
     if listing.leftovers:
-        if not (directory / listing.evicted.name).exists():  # older releases know only this name
-            record_eviction(directory, listing.evicted)
         disk.sync_directory(directory)
     stems = {name.partition(".")[0] for name in listing.files.values()}
     orphans = [

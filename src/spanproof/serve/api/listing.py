@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
 from functools import partial
-from pathlib import Path
 from typing import Final, NamedTuple, TypeVar
 
 import numpy as np
@@ -108,14 +106,6 @@ class Listing:
                     calls[pair] += n
         names = list(services)
         return Found(sorted(Dependency(names[a], names[b], n) for (a, b), n in calls.items()), gap)
-
-
-def remove_catalog(directory: Path) -> None:
-    """Release 0.2.0 kept these lists in SQLite. They would outlive the spans that they name."""
-    with suppress(OSError):
-        for path in (directory / "catalog").glob("catalog.sqlite*"):
-            path.unlink()
-        (directory / "catalog").rmdir()
 
 
 def _read_services(file: SpanColumns) -> list[str]:

@@ -12,7 +12,7 @@ import numpy as np
 
 from spanproof.arrays import Numbers
 from spanproof.findings import Finding, Harm
-from spanproof.findings.faults import CasesByFinding, Fault, NamedFinding
+from spanproof.findings.faults import CasesByFinding, Fault, NamedFinding, identify
 from spanproof.findings.printable import printable
 from spanproof.findings.templates import Sums
 from spanproof.page.documents.findings import Card
@@ -23,6 +23,7 @@ from spanproof.page.faults.diagrams import assign_pictures, draw_diagram
 from spanproof.page.faults.ignoring import choose_services
 from spanproof.page.faults.spans import RecordedSpans
 from spanproof.recording import Recording
+from spanproof.report.keys_in_tests import identify_as_released
 from spanproof.report.known import list_entries
 from spanproof.serve.faults.cases import CASE, spell_ids
 from spanproof.serve.faults.exposure import Affected
@@ -72,7 +73,7 @@ def collect_occurrences(
     recording: Recording,
     findings: Sequence[NamedFinding],
     faults: Sequence[Fault],
-    identify: Callable[[NamedFinding], str],
+    assign: Callable[[NamedFinding], str],
     drawn: Container[str] = (),
 ) -> Collected:
     """`faults` are those of the report, in its order. Only their parts among `findings` count.
@@ -81,7 +82,7 @@ def collect_occurrences(
     """
     by_fault: dict[str, list[NamedFinding]] = {}
     for finding in findings:
-        by_fault.setdefault(identify(finding), []).append(finding)
+        by_fault.setdefault(assign(finding), []).append(finding)
     if not by_fault:
         return Collected({}, {})
     kept = set(map(id, findings))
@@ -164,6 +165,7 @@ def _describe_fault(fault: Fault, findings: list[NamedFinding], place: int) -> S
     }
     services = dict.fromkeys(name[:_NAME_MAX] for one in findings for name in one.services)
     sums = [one.template.sums if one.template else Sums(one.n_cases) for one in fault.own]
+    in_tests = [one for own in fault.own for one in own.series or (own,) if one.tests]
     return Summary(
         description=Description(
             code=example.code,
@@ -192,10 +194,11 @@ def _describe_fault(fault: Fault, findings: list[NamedFinding], place: int) -> S
         n_repeats=example.impact.n_repeats,
         is_cached=example.impact.is_cached,
         entries=[
-            entry._replace(subject=_encodable(entry.subject), names=_encodable(entry.names))
+            entry._replace(names=_encodable(entry.names))
             for one in list(named.values())[:ENTRIES_MAX]
             for entry in list_entries(one)
         ][:ENTRIES_MAX],
+        in_tests={identify(one): identify_as_released(one) for one in in_tests[:ENTRIES_MAX]},
     )
 
 

@@ -328,7 +328,7 @@ class Database:
         known, description = self._known, fault.summary.description
         services = description.ignored_in
         is_named = bool(services) and known.of.get(description.code, set()).issuperset(services)
-        is_known = self.identities.is_known(fault.id, known)
+        is_known = self.identities.is_known(fault.id, known, fault.summary.in_tests)
         return is_named or is_known or description.code in known.codes
 
     def _drop_oldest(self, n: int, window: int) -> None:

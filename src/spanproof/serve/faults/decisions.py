@@ -9,6 +9,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable
 from contextlib import suppress
+from itertools import chain
 from pathlib import Path
 from typing import Final
 
@@ -16,11 +17,12 @@ import msgspec
 
 from spanproof.errors import UsageError
 from spanproof.formats.store import disk
+from spanproof.serve.faults.leftovers import convert_decisions
 from spanproof.serve.faults.states import Decision
 from spanproof.serve.faults.tables import StoredFault
 
 NAME: Final = "decisions.json"
-VERSION: Final = 1
+VERSION: Final = 2
 DECISIONS_MAX: Final = 10_000
 
 
@@ -37,23 +39,17 @@ class Decided:
 
     def __init__(self, faults: dict[str, Decision]) -> None:
         self.faults = faults
-        self._names: dict[str, str] = {}  # by identity; not by that of a fault's effects
+        self._names = {  # by identity; not by that of a fault's effects
+            entry.identity: name
+            for name, decision in faults.items()
+            for entry in decision.entries
+            if entry.code == decision.code
+        }
         self._origins = {one.origin: name for name, one in faults.items() if one.origin}
-        for name, decision in faults.items():
-            entries = decision.entries
-            own = [one for one in entries if name in (one.fingerprint, one.identity)] or entries
-            self._names |= {
-                e.identity: name for e in entries if e.identity and e.code == own[0].code
-            }
 
     def find_name(self, fault: StoredFault) -> str:
         """A fault that is found anew may get its id from another of its routes."""
-        own = [one for one in fault.summary.entries if one.code == fault.summary.description.code]
-        identities = [one.identity for one in own]
-        # The identity that release 0.3.0 gave a race is its fingerprint.
-        identities += (one.fingerprint for one in own if one.code.startswith("replay."))
-        renamed = fault.summary.renamed
-        identities += (former for one in own for former in renamed.get(one.identity, ()))
+        identities = chain(*fault.summary.identify_series())
         earlier = (self._names[one] for one in identities if one in self._names)
         name = fault.id if fault.id in self.faults else next(earlier, fault.id)
         origin = fault.summary.description.origin
@@ -65,7 +61,7 @@ class Decided:
         decision = self.faults.get(self.find_name(fault))
         if decision is None or decision.state != "muted" or decision.covers(fault.summary):
             return decision
-        names = {self._names.get(one.identity) for one in fault.summary.entries}
+        names = set(map(self._names.get, chain(*fault.summary.identify_series())))
         others = (self.faults[name] for name in names if name)
         entries = [entry for one in others if one.state == "muted" for entry in one.entries]
         return msgspec.structs.replace(decision, entries=decision.entries + entries)
@@ -93,7 +89,7 @@ class Decisions:
                 notify(f"this change of a mute lasts only until `dev` ends: {error}")
 
         try:
-            lasting.set_aside_unreadable(notify)
+            lasting.prepare(notify)
             if mutes := lasting.read().faults:
                 self._write(mutes)
         except (UsageError, OSError) as error:
@@ -107,8 +103,7 @@ class Decisions:
             return Decided({})
         if (cached := self._cached)[0] != data or not data:
             try:
-                self._require_readable(data)
-                cached = self._cached = data, Decided(msgspec.json.decode(data, type=_File).faults)
+                cached = self._cached = data, Decided(self._decode(data))
             except msgspec.DecodeError as error:
                 hint = "mend or delete it; the next start sets it aside"
                 raise UsageError(f"cannot read {self._path}: {error}", hint) from None
@@ -135,10 +130,14 @@ class Decisions:
         partial.replace(self._path)
         disk.sync_directory(self._path.parent)
 
-    def set_aside_unreadable(self, notify: Callable[[str], None]) -> None:
-        """For a server's start. Raises UsageError only for a newer file."""
+    def prepare(self, notify: Callable[[str], None]) -> None:
+        """For a server's start: migrate an older file, and set aside an unreadable one.
+
+        Raises UsageError only for a newer file.
+        """
         with suppress(OSError, msgspec.DecodeError):
-            self._require_readable(self._path.read_bytes())
+            if self._read_version(data := self._path.read_bytes()) < VERSION:
+                self._write(self._decode(data))
         try:
             self.read()
         except (UsageError, OSError):
@@ -146,6 +145,12 @@ class Decisions:
                 aside = self._path.replace(self._path.with_suffix(".unreadable"))
                 notify(f"{NAME} was set aside as {aside.name}: no finding is resolved or muted")
 
-    def _require_readable(self, data: bytes) -> None:
-        if msgspec.json.decode(data, type=_Versioned).version > VERSION:
+    def _decode(self, data: bytes) -> dict[str, Decision]:
+        if self._read_version(data) < VERSION:
+            return convert_decisions(data, self._path.parent)
+        return msgspec.json.decode(data, type=_File).faults
+
+    def _read_version(self, data: bytes) -> int:
+        if (version := msgspec.json.decode(data, type=_Versioned).version) > VERSION:
             raise UsageError(f"{self._path} was written by a newer spanproof", "upgrade spanproof")
+        return version

@@ -17,6 +17,9 @@ class Example(msgspec.Struct, frozen=True):
 class StoredFinding(msgspec.Struct, frozen=True):
     """One fault over its whole life.
 
+    `fingerprint` is its id, which never changes: the identity of its first finding, unless an
+    earlier release stored it.
+
     `count` is what `check` would count. `first_seen` and `last_seen` are arrival times. `explained`
     says that other findings account for every occurrence. `identity` and `location`, as
     `file:line`, are those of its latest occurrence, or "" if they were not stored.

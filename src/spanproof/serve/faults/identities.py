@@ -1,7 +1,6 @@
 """Which stored fault a finding belongs to, in whichever window it is found.
 
-A fault is stored under the fingerprint of its first finding. If a fault with another identity has
-that fingerprint already, it is stored under its identity. A loop stays one fault when another of
+A fault is stored under the identity of its first finding. A loop stays one fault when another of
 its series takes the lead, and so does a call that `check` joins over several routes.
 
 The fault of an origin (a finding with a fix) takes over a stored one that has one of its series,
@@ -18,8 +17,8 @@ from dataclasses import replace
 from typing import Final
 
 from spanproof.findings.faults import NamedFinding, hash_names, identify
-from spanproof.report.fingerprints import fingerprint
 from spanproof.report.known import Known
+from spanproof.report.subjects import subject
 
 _IDENTITIES_MAX: Final = 100_000
 _OF_PROCESS: Final = ("location", "lock", "locks", "channel")
@@ -36,20 +35,17 @@ class Identities:
         """The id of its fault, which is remembered for each of its series."""
         if not finding.identity:
             return identify_fault(finding)
-        series = _list_hashes(finding)
+        series = _list_identities(finding)
         own = self._find(identify(finding)) if finding.fix else ""
         shared: Iterator[str] = filter(None, map(self._find, series))
-        if "orm" in finding.clues:  # an earlier probe's spans may be of any origin
+        if "orm" in finding.clues:  # spans without that may be of any origin
             shared = (one for one in shared if not self._find(_name_claim(one)))
-        if not (fault := own or next(shared, "")):
-            released = fingerprint(finding)
-            is_taken = self._list(released) or self._find(_name_claim(released))
-            fault = identify(finding) if is_taken else released
+        fault = own or next(shared, "") or self._name_new(identify(finding))
         if finding.fix:
-            series[_name_claim(fault)] = ""
+            series[_name_claim(fault)] = False
         self._connection.executemany(
             "INSERT OR IGNORE INTO identities VALUES (?, ?, ?)",
-            [(*hashes, fault) for hashes in series.items()],
+            [(*row, fault) for row in series.items()],
         )
         return fault
 
@@ -61,17 +57,20 @@ class Identities:
             return [*filter(None, [self._find(identify(finding))])]
         found = {name: self._find(name) for name in map(identify, finding.series or (finding,))}
         # `assign_fault` keeps a loop apart from an origin that repeats the same statement.
-        apart = {name for name, fault in found.items() if self._find(_name_claim(fault))}
-        return sorted({name if name in apart else fault for name, fault in found.items()} - {""})
+        for name, fault in found.items():
+            if self._find(_name_claim(fault)):
+                found[name] = self._name_new(name)
+        return sorted({*found.values()} - {""})
 
-    def is_known(self, fault: str, known: Known) -> bool:
-        """Whether the baseline has all that was seen of a fault."""
+    def is_known(self, fault: str, known: Known, in_tests: dict[str, str]) -> bool:
+        """Whether the baseline has all that was seen of a fault. `in_tests` is its summary's."""
         if not known.baseline:
             return False
-        series = self._list(fault)
-        if not series:
-            return fault in known.baseline
-        return all(identity in known.baseline for identity, _fingerprint in series)
+        query = "SELECT identity FROM identities WHERE fault = ? AND is_series"
+        series = [identity for (identity,) in self._execute(query, (fault,))]
+        unlisted = [one for one in series or [fault] if one not in known.baseline]
+        is_of_release = known.released_jobs is not None
+        return all(is_of_release and in_tests.get(one) in known.baseline for one in unlisted)
 
     def compact(self) -> None:
         self._execute(
@@ -84,9 +83,9 @@ class Identities:
         query = "SELECT fault FROM identities WHERE identity = ?"
         return next((row[0] for row in self._execute(query, (identity,)).fetchall()), "")
 
-    def _list(self, fault: str) -> list[tuple[str, str]]:
-        query = "SELECT identity, fingerprint FROM identities WHERE fault = ? AND fingerprint != ''"
-        return self._execute(query, (fault,)).fetchall()
+    def _name_new(self, identity: str) -> str:
+        """The id of a new fault is its identity, unless an origin has taken that fault over."""
+        return hash_names("beside", identity) if self._find(_name_claim(identity)) else identity
 
 
 def _name_claim(fault: str) -> str:
@@ -95,12 +94,14 @@ def _name_claim(fault: str) -> str:
 
 
 def identify_fault(finding: NamedFinding) -> str:
-    """Its fingerprint, as if no other lock or variable in its window had the same name.
+    """Its identity, as if no other lock or variable in its window had the same name.
 
     Those get their number and process only to distinguish them, as after a restart.
     """
     named = {key: _drop_process(finding.clues[key]) for key in _OF_PROCESS if key in finding.clues}
-    return fingerprint(replace(finding, evidence=finding.evidence | named) if named else finding)
+    if finding.identity or not named:
+        return identify(finding)
+    return hash_names(finding.code, subject(replace(finding, evidence=finding.evidence | named)))
 
 
 def _drop_process(value: object) -> object:
@@ -109,11 +110,11 @@ def _drop_process(value: object) -> object:
     return _PROCESS.sub("", value) if isinstance(value, str) else value
 
 
-def _list_hashes(finding: NamedFinding) -> dict[str, str]:
-    """The fingerprint of each of its identities. That of an origin or of all routes has none."""
-    hashes = {identify(one): fingerprint(one) for one in (finding, *finding.series)}
+def _list_identities(finding: NamedFinding) -> dict[str, bool]:
+    """Whether each is that of a series, which a baseline has, or of an origin or of all routes."""
+    identities = dict.fromkeys(map(identify, (finding, *finding.series)), True)
     if finding.fix:
-        hashes[identify(finding)] = ""
+        identities[identify(finding)] = False
     if finding.common_identity:
-        hashes[hash_names(finding.code, f"in any route\0{finding.common_identity}")] = ""
-    return hashes
+        identities[hash_names(finding.code, f"in any route\0{finding.common_identity}")] = False
+    return identities

@@ -15,7 +15,6 @@ from msgspec.structs import asdict, replace
 from spanproof.arrays import Numbers
 from spanproof.findings import Harm
 from spanproof.findings.durations import moment
-from spanproof.findings.faults import name_flag, name_kind
 from spanproof.findings.printable import printable
 from spanproof.page.documents.findings import (
     MESSAGE_MAX,
@@ -36,7 +35,6 @@ from spanproof.serve.faults.occurrences import FOLDED, NO_CASES, NO_EVIDENCE
 from spanproof.serve.faults.outcome import ACTIVE, Listing
 from spanproof.serve.faults.states import Assessment, assess_state
 from spanproof.serve.faults.tables import StoredFault
-from spanproof.topics.registry import BUILT_IN
 
 CARDS_MAX: Final = 100
 CARD_BYTES_MAX: Final = 1 << 20  # of all cards, but for the last
@@ -200,10 +198,6 @@ def _update_card(card: Card, fault: StoredFault, snapshot: Snapshot, *, is_refut
         frames=card.frames * snapshot.shows_source,
         diff=card.diff * snapshot.shows_source,
     )
-    if not card.title:  # an earlier version drew it
-        about, service = BUILT_IN.about(card.code), next(iter(card.services), "")
-        flag = name_flag(card.code, about)
-        card = replace(card, title=name_kind(about), gist=card.message, flag=flag, service=service)
     if snapshot.project and (routes := fault.watch.routes.values()):
         card = move_lines(card, snapshot.project, max(one.newest.request.version for one in routes))
     notes = _describe_gaps(fault, 0, snapshot)

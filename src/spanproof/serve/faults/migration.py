@@ -1,8 +1,8 @@
-"""Versions 1 and 2 of the findings → the current tables.
+"""Findings of an earlier version → the current tables.
 
-Both have `contributions`, a row for a fault's findings in each trace of each window. Version 2 adds
-the cases in `batches`, their `totals`, and the cards in `portraits`. Version 1 has only examples,
-which become its cases.
+Versions 1 and 2 have `contributions`, a row for a fault's findings in each trace of each window.
+Version 2 adds the cases in `batches`, their `totals`, and the cards in `portraits`. Version 1 has
+only examples, which become its cases. Version 3 differs only within its rows (leftovers.py).
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from spanproof.page.faults.cards import describe_any_case, outline_card
 from spanproof.page.faults.cases import locate_fault
 from spanproof.page.faults.ignoring import choose_services
 from spanproof.report.known import BaselineEntry
-from spanproof.serve.faults import tables
+from spanproof.serve.faults import leftovers, tables
 from spanproof.serve.faults.cases import CASE
 from spanproof.serve.faults.findings import Example, StoredFinding
 from spanproof.serve.faults.occurrences import (
@@ -47,6 +47,15 @@ _OLD_TABLES: Final = (
     "contributions", "findings", "announced", "state", "batches", "totals", "portraits", "cards",
     "period", "impacts", "standings", "requests",
 )  # fmt: skip
+# Some files of version 2 have this table already. The order of its rows says which are oldest.
+_COPY_IDENTITIES: Final = f"""
+CREATE TABLE IF NOT EXISTS identities (identity, fingerprint, fault);
+DROP INDEX IF EXISTS identities_by_fault;
+ALTER TABLE identities RENAME TO hashes;
+{tables.IDENTITIES}
+INSERT INTO identities SELECT identity, fingerprint != '', fault FROM hashes ORDER BY rowid;
+DROP TABLE hashes;
+"""  # noqa: S608 - our own schema
 
 
 class _Description(msgspec.Struct, array_like=True):
@@ -81,7 +90,19 @@ class _Contribution(NamedTuple):
 
 def upgrade(connection: sqlite3.Connection, version: int) -> None:
     """In one transaction. Version 0 is an empty file."""
-    connection.executescript(f"BEGIN; {tables.SCHEMA} PRAGMA user_version = {tables.VERSION};")
+    connection.executescript(
+        f"BEGIN; {tables.SCHEMA if version < 3 else ''} {_COPY_IDENTITIES} "
+        f"PRAGMA user_version = {tables.VERSION};"
+    )
+    if version < 3:
+        _fill_tables(connection, version)
+    else:
+        leftovers.convert_summaries(connection)
+    leftovers.fill_gaps(connection)
+    connection.commit()
+
+
+def _fill_tables(connection: sqlite3.Connection, version: int) -> None:
     overview = tables.Overview(file_id=os.urandom(8))
     if version:
         _copy_faults(connection, has_cards=version > 1)
@@ -93,7 +114,6 @@ def upgrade(connection: sqlite3.Connection, version: int) -> None:
     connection.execute("UPDATE progress SET overview = ?", (tables.encode(overview),))
     for name in _OLD_TABLES:
         connection.execute(f"DROP TABLE IF EXISTS {name}")
-    connection.commit()
 
 
 def _copy_faults(connection: sqlite3.Connection, *, has_cards: bool) -> None:
@@ -233,9 +253,7 @@ def _summarize(finding: StoredFinding, portrait: _Portrait, *, is_group: bool) -
         severity=int(Severity[finding.severity.upper()]),
         is_group=is_group,
         services=finding.services,
-        entries=[
-            BaselineEntry(code, "", finding.fingerprint, "", finding.identity, is_minor=False)
-        ],
+        entries=[BaselineEntry(code, "", finding.identity or finding.fingerprint, is_minor=False)],
     )
 
 

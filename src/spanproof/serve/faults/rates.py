@@ -43,7 +43,7 @@ class Received(msgspec.Struct):
         self.closed, self.open = dict(Counter(self.closed) + Counter(self.open)), {}
 
     def find_rate(self, suffered: Suffered) -> Rate | None:
-        """None if no request was counted, as for a fault that an earlier release has stored."""
+        """None if no request was counted."""
         shown = Counter(self.closed) + Counter(self.open) - Counter(self.hidden)
         affected = {key: max(round(n), 1) for key, n in suffered.counts.items()}
         return find_rate(affected, shown, is_exact=suffered.is_exact)

@@ -75,8 +75,9 @@ class DecisionRoutes:
             fault, before = stored
             decision = None
             if chosen := _CHOICES[state]:
-                entries, origin = fault.summary.entries, fault.summary.description.origin
-                decision = Decision(chosen, self._reader.usage().end, entries, origin)
+                about, position = fault.summary.description, self._reader.usage().end
+                entries = fault.summary.entries
+                decision = Decision(chosen, position, about.code, entries, about.origin)
             self._faults.decisions.record(self._faults.decisions.read().find_name(fault), decision)
             _fault, after = self._faults.find_fault(name) or stored
         except UsageError as error:

@@ -98,25 +98,20 @@ class Watch(msgspec.Struct, frozen=True):
 class Decision(msgspec.Struct, frozen=True, omit_defaults=True):
     """`position` is the end of the store when it was made. `entries` are what it covers.
 
-    `origin` is the identity of its fault if that has a fix, since two of those can share entries.
+    `code` is that of its fault; entries with another are effects. `origin` is the identity of its
+    fault if that has a fix, since two of those can share entries.
     """
 
     state: Choice
     position: int
+    code: str
     entries: list[BaselineEntry]
     origin: str = ""
 
     def covers(self, summary: Summary) -> bool:
-        """As with a baseline, a fault is new if any of its series is.
-
-        An earlier release lost a fault's entries if one of its effects had the same names.
-        """
-        if self.entries and all(one.code != summary.description.code for one in self.entries):
-            return True
-        known = {one.identity or one.fingerprint for one in self.entries}
-        known |= {now for now, former in summary.renamed.items() if known.intersection(former)}
-        own = (one for one in summary.entries if one.code == summary.description.code)
-        return all(one.identity in known or one.fingerprint in known for one in own)
+        """As with a baseline, a fault is new if any of its series is."""
+        known = {one.identity for one in self.entries}
+        return not any(map(known.isdisjoint, summary.identify_series()))
 
 
 class FaultState(NamedTuple):

@@ -66,7 +66,8 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     entries      for a baseline: its own, and those of the symptoms that it explains
     upgraded_at  the last arrival of which a release without cards kept only examples, or 0
     n_repeats    as in `Impact`, and so is `is_cached`; the newest, as on its card
-    renamed      by the identity of an entry: those that it had before a probe renamed its request
+    in_tests     by the identity of an entry in a test, another that a mute may have for it
+                 (report/keys_in_tests.py)
     suffered     the requests that its rate counts
     """
 
@@ -93,7 +94,7 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     upgraded_at: int = 0
     n_repeats: int = 0
     is_cached: bool = False
-    renamed: dict[str, list[str]] = {}
+    in_tests: dict[str, str] = {}
     suffered: Suffered = Suffered()
 
     @property
@@ -112,6 +113,11 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def n_cases(self) -> int:
         return max(self.times.total, self.n_unexplained) if self.n_unexplained else self.count
+
+    def identify_series(self) -> list[tuple[str, str]]:
+        """Return both identities of each of its own entries. Outside tests, they are the same."""
+        own = (one.identity for one in self.entries if one.code == self.description.code)
+        return [(identity, self.in_tests.get(identity, identity)) for identity in own]
 
     def plus(self, other: Summary) -> Summary:
         """Of two with the same last arrival, the other counts as newer."""
@@ -144,7 +150,7 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
             suffered=old.suffered.plus(new.suffered),
             entries=sorted(entries.values())[:ENTRIES_MAX],
             upgraded_at=max(old.upgraded_at, new.upgraded_at),
-            renamed=dict([*(old.renamed | new.renamed).items()][:ENTRIES_MAX]),
+            in_tests=dict([*(old.in_tests | new.in_tests).items()][:ENTRIES_MAX]),
         )
 
     def write_message(self) -> str:

@@ -31,7 +31,11 @@ from spanproof.serve.faults.summaries import Summary
 from spanproof.topics.registry import BUILT_IN
 from spanproof.topics.requests.codes import INCIDENT
 
-VERSION: Final = 3
+VERSION: Final = 4
+IDENTITIES: Final = """
+CREATE TABLE identities (identity TEXT PRIMARY KEY, is_series INTEGER, fault TEXT);
+CREATE INDEX identities_by_fault ON identities (fault);
+"""
 SCHEMA: Final = """
 CREATE TABLE occurrences (
     id INTEGER PRIMARY KEY AUTOINCREMENT, fault TEXT, window INTEGER, part TEXT,
@@ -46,8 +50,6 @@ CREATE TABLE faults (
     id TEXT PRIMARY KEY, position INTEGER, is_ignored INTEGER, announced TEXT, watch BLOB,
     closed_watch BLOB, summary BLOB
 );
-CREATE TABLE IF NOT EXISTS identities (identity TEXT PRIMARY KEY, fingerprint TEXT, fault TEXT);
-CREATE INDEX IF NOT EXISTS identities_by_fault ON identities (fault);
 CREATE TABLE withdrawn (fault TEXT PRIMARY KEY, announced TEXT);
 CREATE TABLE progress (overview BLOB, state BLOB);
 INSERT INTO progress VALUES (NULL, NULL);
@@ -125,7 +127,7 @@ class StoredFault(NamedTuple):
         return self.rank(overview, is_local=True)[0]
 
     def find_severity(self, harm: Harm) -> Severity:
-        """The stored one is that of a window, or of an earlier release. A user's code keeps it."""
+        """The stored one is that of a window. A user's code keeps it."""
         is_built_in = BUILT_IN.about(self.summary.description.code).harm is not None
         return harm.severity if is_built_in else Severity(self.summary.severity)
 

@@ -17,7 +17,6 @@ _HISTORY_SPANS_MAX: Final = 100_000  # at once
 _HISTORY_SPANS_A_SECOND: Final = 2_000  # their checks are ten times slower than the others
 _REASONS_MAX: Final = 100
 _REASON_MAX: Final = 300
-_RELEASED_MISTAKE: Final = "stopped by a mistake in the check"  # as releases stored it
 
 
 class Incident(msgspec.Struct):
@@ -91,22 +90,14 @@ class State(msgspec.Struct):
 
     def list_mistakes(self) -> Iterator[tuple[str, str]]:
         """Yield each check that a mistake has stopped in the open window, with the reason."""
-        for part, gaps in self.open_unchecked.items():
-            if part in self.open_mistakes:
-                yield from self.open_mistakes[part]
-            else:
-                yield from _migrate_mistakes(gaps)
+        for part in self.open_unchecked:
+            yield from self.open_mistakes.get(part, ())
 
     def count_history_credit(self, arrival: int) -> int:
         """The credit grows with arrival time, so that it is the same when the log is read again."""
         credit, since = self.history_credit
         earned = max(arrival - since, 0) * _HISTORY_SPANS_A_SECOND // 10**9
         return min(credit + earned, _HISTORY_SPANS_MAX)
-
-
-def _migrate_mistakes(gaps: list[Unchecked]) -> list[tuple[str, str]]:
-    """Recognise the mistakes in the state of a release that stored only their reasons."""
-    return [(gap.check, gap.reason) for gap in gaps if gap.reason.startswith(_RELEASED_MISTAKE)]
 
 
 def _add_up(rows: Iterable[Unchecked]) -> list[Unchecked]:

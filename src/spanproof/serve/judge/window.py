@@ -59,10 +59,6 @@ class Window(msgspec.Struct):
     version: int = 0
     n_followed: int = 0
 
-    def __post_init__(self) -> None:
-        self.n_seen = max(self.n_seen, self.n_checked)  # a release did not store these two
-        self.n_counted = max(self.n_counted, self.n_checked)
-
     def accepts(self, entry: Entry, hidden_end: int) -> bool:
         """What a user has hidden, before that position, shares no window with what came later."""
         if not self.entries:

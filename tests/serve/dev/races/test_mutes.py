@@ -38,7 +38,7 @@ def test_the_mute_of_one_race_hides_no_other(tmp_path):
         prove(store, 1, "card in wrapper")
         [old] = store.findings
         fault, _finding = StoredFaults(tmp_path).find_fault(old.fingerprint)
-        Decisions(tmp_path).record(fault.id, Decision("muted", 0, fault.summary.entries))
+        Decisions(tmp_path).record(fault.id, Decision("muted", 0, old.code, fault.summary.entries))
         store.writer.clear("delete")
         prove(store, 2, "card in spend", "card in wrapper")
         prove(store, 3, "card in refund", "card in wrapper")

@@ -1,10 +1,8 @@
-"""What the releases stored of findings: their fingerprints. Do not change what this returns.
+"""The names that make the identity of a finding whose rule gives it none.
 
-A fingerprint is made of a finding's code and of the names of what it concerns, never of ids or
-times. Baselines, the server's database and GitHub's alerts store it.
-
-A finding with no spans and no named object, such as one in a log, gets its fingerprint from its
-message, in the words of release 0.2.0. If you reword such a message, add a row to `_WORDING`.
+Baselines, the server and GitHub's alerts store that identity, so do not change what this returns.
+A finding with no spans and no named object, such as one in a log, is named by its message, in the
+words of release 0.2.0. If you reword such a message, add a row to `_WORDING`.
 """
 
 from __future__ import annotations
@@ -12,7 +10,7 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
-from spanproof.findings.faults import NamedFinding, hash_names
+from spanproof.findings.faults import NamedFinding
 
 _AFTER_FAULTS: Final = (
     (r"in the (\d.*?) after the faults ended", r"in \1 of calm network"),
@@ -102,11 +100,6 @@ def _subject_in_message(finding: NamedFinding) -> str:
 def _each(value: Any) -> list[Any]:
     """The names in a value of the evidence, however they are nested in lists."""
     return [one for part in value for one in _each(part)] if isinstance(value, list) else [value]
-
-
-def fingerprint(finding: NamedFinding) -> str:
-    """The same for the same fault in another run."""
-    return hash_names(finding.code, subject(finding))
 
 
 def restore_wording(code: str, message: str) -> str:
