@@ -13,7 +13,6 @@ from pathlib import PurePath
 from typing import Final
 
 from spanproof.findings.faults import NamedFinding, hash_names, identify
-from spanproof.table.texts import MASK, Style, encode_texts
 from spanproof.vocabulary.otlp import SpanKind
 
 _LOOPS: Final = "pattern.n_plus_one"
@@ -67,6 +66,8 @@ def _is_template(finding: NamedFinding, job: str) -> bool:
 
 def _name_as_released(finding: NamedFinding, job: str) -> str:
     """Return the outermost function below the test. Above a template, that may be the test."""
+    from spanproof.table.texts import MASK, Style, encode_texts  # loads Arrow
+
     callers = [frame.function for frame in finding.frames if frame.is_caller]
     has_test = bool(callers) and callers[-1].rpartition(".")[2].startswith("test")
     below_test = callers[:-1] if has_test else callers
