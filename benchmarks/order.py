@@ -18,9 +18,10 @@ QUERIES = 10_000_000
 
 def judged(table):
     """What `spanproof check` needs to know of times: the order, reversed pairs, skew."""
+    from tests.support.skew import solve
+
     from spanproof.order import build
     from spanproof.order.pairs import reversed_pairs
-    from spanproof.order.skew import solve
     from spanproof.table.identity import identify
 
     identity = identify(table)
@@ -104,9 +105,9 @@ def causes(n_spans: int, repeats: int) -> None:
     """What it costs to name causes, where every clock is off and one span in six starts early."""
     from measuring import Ratio, cpu, row
     from tables import calls
+    from tests.support.skew import solve
 
     import spanproof
-    from spanproof.order.skew import solve
 
     table = calls(1, max(n_spans, SPANS), 64)
 

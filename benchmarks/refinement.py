@@ -16,6 +16,7 @@ import subprocess
 import tempfile
 from dataclasses import replace
 from functools import partial
+from itertools import product
 from pathlib import Path
 
 import lts_workloads as workloads
@@ -89,11 +90,29 @@ def measure(folder, repeats, name, impl, spec, relation, recorded, goal) -> None
     row(f"{name}, explained", f"{explained.piece:.3f} s", f"{times} × the check's time", "≤ 2 ×")
 
 
+def list_successors(network, by_first_part, state):
+    """The states to which the rules that can fire lead."""
+    offers = {}
+    for c, own in enumerate(state):
+        for label, target in network.components[c].moves(own):
+            offers.setdefault((c, label), []).append(target)
+    for offer in offers:
+        for rule in by_first_part.get(offer, ()):
+            for targets in product(*(offers.get(part, ()) for part in rule.parts)):
+                after = list(state)
+                for (c, _), target in zip(rule.parts, targets, strict=True):
+                    after[c] = target
+                yield tuple(after)
+
+
 def plain(network) -> int:
     """The transitions of a network, counted with tuples for states."""
+    by_first_part = {}
+    for rule in network.all_rules:
+        by_first_part.setdefault(rule.parts[0], []).append(rule)
     states, seen, m = [network.initial], {network.initial}, 0
     for state in states:
-        for _, after in network.firings(state):
+        for after in list_successors(network, by_first_part, state):
             m += 1
             if after not in seen:
                 seen.add(after)

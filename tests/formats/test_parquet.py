@@ -27,7 +27,6 @@ from spanproof.formats.parquet import footer, nesting
 from spanproof.formats.parquet.file import (
     list_row_groups,
     read_mixed,
-    read_parquet,
     read_row_groups,
     write_parquet,
 )
@@ -42,6 +41,10 @@ from spanproof.vocabulary.otlp import Message
 
 DATA = OURS / "otel"
 TRACES = (DATA / "synthetic" / "coverage" / "traces.pb").read_bytes()
+
+
+def read_parquet(source, **limits):
+    return read_mixed(source, **limits).traces
 
 
 @pytest.fixture

@@ -17,12 +17,12 @@ from tests.support.stores import (
     open_writer,
     read_data,
     read_files,
+    read_segment,
     write_files,
 )
 
-from spanproof.errors import TraceError
 from spanproof.formats.store.reader import StoreReader
-from spanproof.formats.store.segments import HEADER_BYTES, read_segment
+from spanproof.formats.store.segments import HEADER_BYTES
 
 pytestmark = pytest.mark.integration
 
@@ -193,14 +193,13 @@ def test_damage_anywhere_in_a_segment_is_reported_and_costs_at_most_one_record(t
         flip(segment, offset)
 
 
-def test_a_lone_segment_refuses_damage_unless_it_can_report_it(tmp_path):
+def test_a_lone_segment_reports_damage_and_reads_the_rest(tmp_path):
     requests, lines = make_requests(3), []
     segment = make_segment(tmp_path, requests)
     flip(segment, HEADER_BYTES + 100)
-    with pytest.raises(TraceError, match=f"damaged at byte {HEADER_BYTES}"):
-        list(read_segment(segment))
     assert data_of(read_segment(segment, report=lines.append)) == data_of(requests[1:])
-    assert len(lines) == 1
+    [line] = lines
+    assert f"damaged at byte {HEADER_BYTES}" in line
 
 
 @pytest.mark.parametrize(("length", "n_left"), [(0, 0), (HEADER_BYTES + 9, 0), (-1, 3)])

@@ -7,8 +7,7 @@ weighted edges, and answers every question by another longest path. Works on pla
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from itertools import combinations
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 
@@ -126,51 +125,6 @@ class Graph:
             else:
                 high = middle
         return low
-
-
-# -- activities
-
-
-def orders(n: int, edges: Iterable[tuple[int, int]]) -> dict[int, set[int]]:
-    """What has to end before each activity, however far away."""
-    before: dict[int, set[int]] = {i: set() for i in range(n)}
-    for _round in range(n):
-        for a, b in edges:
-            before[b] |= {a} | before[a]
-    return before
-
-
-def finish(durations: Sequence[int], edges: Sequence[tuple[int, int]]) -> list[int]:
-    """The earliest end of each."""
-    ends = list(durations)
-    for _round in durations:
-        for a, b in edges:
-            ends[b] = max(ends[b], ends[a] + durations[b])
-    return ends
-
-
-def drag_of(durations: Sequence[int], edges: Sequence[tuple[int, int]], i: int) -> int:
-    freed = [0 if k == i else d for k, d in enumerate(durations)]
-    return max(finish(durations, edges)) - max(finish(freed, edges))
-
-
-def slack_of(durations: Sequence[int], edges: Sequence[tuple[int, int]], i: int) -> int:
-    whole = max(finish(durations, edges))
-    more = 0
-    while True:
-        longer = [d + (k == i) * (more + 1) for k, d in enumerate(durations)]
-        if max(finish(longer, edges)) > whole:
-            return more
-        more += 1
-
-
-def width_of(n: int, edges: Sequence[tuple[int, int]]) -> int:
-    before = orders(n, edges)
-    for size in range(n, 0, -1):
-        for chosen in combinations(range(n), size):
-            if all(a not in before[b] and b not in before[a] for a, b in combinations(chosen, 2)):
-                return size
-    return 0
 
 
 # -- until the last end, across asynchronous edges

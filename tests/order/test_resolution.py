@@ -6,10 +6,11 @@ import json
 from pathlib import Path
 
 import pytest
+from tests.support.skew import solve
 
 import spanproof
 from spanproof.findings import Verdict
-from spanproof.order.skew import How, solve
+from spanproof.order.skew import How
 
 T0 = 1_790_000_000_000_000_000
 MS = 10**6

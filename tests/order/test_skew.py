@@ -20,6 +20,7 @@ from tests.support.paths import OURS
 from tests.support.properties import draw_seeds, examples
 from tests.support.shared import data_file
 from tests.support.sketches import systems
+from tests.support.skew import solve
 from tests.support.skew_worlds import MILLISECOND, MODERN_NS, SECOND, Clock, world
 
 from spanproof.errors import TraceError, UsageError
@@ -33,7 +34,7 @@ from spanproof.order.clocks import clocks_of
 from spanproof.order.points import points_of
 from spanproof.order.relations import Relation
 from spanproof.order.resolution import resolution_ns
-from spanproof.order.skew import Constraint, How, Model, Skew, corrected, solve
+from spanproof.order.skew import Constraint, How, Model, Skew, corrected
 from spanproof.order.skew.affine import Affine
 from spanproof.order.skew.circulation import circulation
 from spanproof.order.skew.constraints import ENDS, clocked
@@ -846,8 +847,6 @@ def test_domains_are_joined_on_request():
         solve(table_of("a@service 1-2"), same_clock=[("service", "serviec")])
     with pytest.raises(UsageError, match="no clock is called 'q'"):
         solve(given, reference="q")
-    with pytest.raises(UsageError, match="parent-start is not an assumption"):
-        solve(given, trust=[Relation.PARENT_START])
 
 
 def test_names_are_bare_where_that_is_clear():

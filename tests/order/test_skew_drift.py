@@ -11,9 +11,10 @@ from tests.oracles import skew as oracle
 from tests.support import skew_worlds as worlds
 from tests.support.notation import table_of
 from tests.support.properties import draw_seeds
+from tests.support.skew import solve
 from tests.support.skew_worlds import MILLISECOND, SECOND, Clock, World, world
 
-from spanproof.order.skew import Model, Skew, solve
+from spanproof.order.skew import Model, Skew
 from spanproof.order.skew.affine import Affine
 from spanproof.order.skew.drift import fit
 

@@ -11,9 +11,10 @@ from tests.oracles import order as oracle
 from tests.support import skew_worlds as worlds
 from tests.support.notation import table_of
 from tests.support.properties import draw_seeds, examples
+from tests.support.skew import solve
 from tests.support.skew_worlds import MILLISECOND, SECOND, stepped, world
 
-from spanproof.order.skew import Step, solve
+from spanproof.order.skew import Step
 from spanproof.order.skew.steps import in_order
 from spanproof.table.identity import identify
 

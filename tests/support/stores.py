@@ -7,6 +7,7 @@ import threading
 from contextlib import contextmanager
 from typing import NamedTuple
 
+import pytest
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
@@ -14,6 +15,7 @@ from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTrace
 from spanproof.formats.otlp.outline import read_outline
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.retention import Retention
+from spanproof.formats.store.segments import Segment
 from spanproof.formats.store.writer import StoreWriter
 
 DEADLINE = 60  # seconds; only a test that fails waits this long
@@ -129,3 +131,9 @@ def make_killed_store(directory, requests):
         (log,) = running.glob("*.log")
         write_files(directory, {"FORMAT": b"1\n", log.name: log.read_bytes()})
     return directory / log.name
+
+
+def read_segment(path, report=pytest.fail):
+    """The records of one segment. Damage fails the test, unless `report` takes its line."""
+    segment = Segment(path, report)
+    return segment.read_offsets(segment.read_table()["offset"].tolist())

@@ -8,6 +8,8 @@ from hypothesis import strategies as st
 
 from spanproof.machines.turing import Machine, Transition, run
 from spanproof.topics.machines.turing.engine import Answer
+from spanproof.topics.machines.turing.yaml_nodes import parse_fields
+from spanproof.topics.machines.turing.yaml_table import read_machine
 from spanproof.vocabulary import turing as names
 
 
@@ -64,3 +66,7 @@ def span_rows(table):
 
 def _levels():
     return [levels for span, (_meaning, levels) in names.SPANS.items() if span != names.TRANSITION]
+
+
+def parse_table(text: str) -> Machine:
+    return read_machine(parse_fields(text), text)

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from typing import Final
 
-PREFIX: Final = "spanproof.meta."
-
 LEVEL: Final = "spanproof.meta.level"
 SEQ: Final = "spanproof.meta.seq"
 TRACE_ID: Final = "spanproof.meta.trace_id"

@@ -9,8 +9,6 @@ from __future__ import annotations
 
 from typing import Final
 
-PREFIX: Final = "spanproof.history."
-
 ID: Final = "spanproof.history.id"
 OBJECT: Final = "spanproof.history.object"
 INITIAL: Final = "spanproof.history.initial"

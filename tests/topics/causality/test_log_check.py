@@ -17,7 +17,7 @@ from spanproof.formats.otlp.protobuf_reader import decode, decode_logs
 from spanproof.formats.otlp.wire import Wire
 from spanproof.recording import Recording
 from spanproof.table.mixed import Mixed
-from spanproof.topics.causality.logs.judge import judge
+from spanproof.topics.causality.logs.judge import analyse
 
 T0 = 1_780_000_000_000_000_000
 MS = 10**6
@@ -62,7 +62,7 @@ def judged(spans: list[Span], *batches: list[Record]) -> Judgement:
             if record.span >= 0:
                 made.trace_id = bytes(15) + b"\1"
                 made.span_id = (record.span + 1).to_bytes(8)
-    return judge(recording_of(spans, decode_logs(Wire.of([data.SerializeToString()]))))
+    return recording_of(spans, decode_logs(Wire.of([data.SerializeToString()]))).run(analyse(None))
 
 
 def plain(spans: list[Span], batches: list[list[Record]]) -> dict[str, int]:
@@ -152,7 +152,7 @@ def test_findings_are_bounded_and_counted(limit):
             span_id=bytes(7) + b"\1",
         )
     logs = decode_logs(Wire.of([data.SerializeToString()]))
-    found = judge(recording_of(spans, logs), limit=limit)
+    found = recording_of(spans, logs).run(analyse(limit))
     assert found.counts == {"log.before_span": 3}
     assert len(found.findings) == (3 if limit is None else limit)
 

@@ -6,18 +6,17 @@ import pickle
 from dataclasses import replace
 
 import pytest
+import yaml
 from hypothesis import example, given
 from hypothesis import strategies as st
 from tests.oracles import turing as oracle
 from tests.support.properties import examples
-from tests.support.turing_worlds import machines, machines_with_inputs
+from tests.support.turing_worlds import machines, machines_with_inputs, parse_table
 
 from spanproof import TraceError, UsageError
 from spanproof.machines.turing import Machine, Transition, parse, run
-from spanproof.topics.machines.turing import yaml_table
 from spanproof.topics.machines.turing.configuration import initial
 from spanproof.topics.machines.turing.engine import resume
-from spanproof.topics.machines.turing.line import print_line
 
 pytestmark = pytest.mark.kernels
 
@@ -59,7 +58,6 @@ def test_champions(line):
     found = run(machine, max_steps=50_000_000)
     assert found.result == "halt"
     assert (found.steps, found.nonzeros, found.cells) == CHAMPIONS[line]
-    assert print_line(machine) == line
     assert run(machine, max_steps=found.steps).result == "halt"
     assert run(machine, max_steps=found.steps - 1).result == "timeout"
 
@@ -156,15 +154,7 @@ def test_what_is_no_line_is_told_where(line, told):
 
 
 @given(machines())
-def test_a_printed_machine_runs_alike(machine):
-    if machine.accept or machine.reject:
-        with pytest.raises(UsageError, match="accept or reject"):
-            print_line(machine)
-        return
-    again = parse(print_line(machine))
-    ours, theirs = run(machine, max_steps=50), run(again, max_steps=50)
-    assert ours == theirs
-    assert parse(print_line(again)) == again
+def test_a_machine_can_be_pickled(machine):
     assert pickle.loads(pickle.dumps(machine)) == machine
 
 
@@ -189,7 +179,7 @@ delta:
 
 
 def test_a_table_of_names():
-    assert yaml_table.parse(TABLE) == EVEN
+    assert parse_table(TABLE) == EVEN
 
 
 NAMES = st.text(st.characters(exclude_categories=["Cs"]), min_size=1, max_size=5)
@@ -198,7 +188,7 @@ NAMES = st.text(st.characters(exclude_categories=["Cs"]), min_size=1, max_size=5
 @given(st.sets(NAMES, min_size=4, max_size=4), st.sets(NAMES, min_size=2, max_size=2))
 @example({"no", "null", "~", "-"}, {"- a", "#"})
 @example({"a: b", "'", "\U0001f600", "\x85"}, {"1.0", " "})
-def test_a_printed_table_is_the_same_machine(states, symbols):
+def test_any_text_is_a_name_in_a_table(states, symbols):
     (start, other, accept, halt), (one, blank) = sorted(states), sorted(symbols)
     machine = Machine(
         states=(accept, start, halt, other),
@@ -213,9 +203,18 @@ def test_a_printed_table_is_the_same_machine(states, symbols):
         halt=halt,
         blank=blank,
     )
-    assert yaml_table.parse(yaml_table.print_table(machine)) == machine
-    empty = replace(machine, delta={})
-    assert yaml_table.parse(yaml_table.print_table(empty)) == empty
+    fields = {
+        "states": list(machine.states),
+        "input_alphabet": [one],
+        "tape_alphabet": [blank, one],
+        "start": start,
+        "accept": accept,
+        "halt": halt,
+        "blank": blank,
+    }
+    delta = {start: {one: [other, blank, "L"]}, other: {blank: [halt, one, "R"]}}
+    assert parse_table(yaml.safe_dump(fields | {"delta": delta})) == machine
+    assert parse_table(yaml.safe_dump(fields | {"delta": {}})) == replace(machine, delta={})
 
 
 @pytest.mark.parametrize(
@@ -240,5 +239,5 @@ def test_a_printed_table_is_the_same_machine(states, symbols):
 )
 def test_what_is_no_table_is_told_where(old, new, told):
     with pytest.raises(TraceError) as caught:
-        yaml_table.parse(TABLE.replace(old, new, 1))
+        parse_table(TABLE.replace(old, new, 1))
     assert str(caught.value).startswith(told)

@@ -12,11 +12,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 from tests.support.paths import ROOT
 from tests.support.properties import count_examples, examples
-from tests.support.turing_worlds import machines_with_inputs
+from tests.support.turing_worlds import machines_with_inputs, parse_table
 
 from spanproof import TraceError
 from spanproof.machines.turing import parse, run
-from spanproof.topics.machines.turing import yaml_table
 from spanproof.topics.machines.turing.configuration import initial
 from spanproof.topics.machines.turing.engine import resume
 from spanproof.topics.machines.turing.machine import Arrays
@@ -101,7 +100,7 @@ LIBRARY = [path for path in sorted(EXAMPLES.glob("*.yaml")) if path.stem != "uni
 @pytest.mark.integration
 @pytest.mark.parametrize("path", LIBRARY, ids=lambda path: path.stem)
 def test_example_machines(path):
-    machine = yaml_table.parse(path.read_text("utf-8"))
+    machine = parse_table(path.read_text("utf-8"))
     for n in range(4):
         for word in product(machine.input_alphabet, repeat=n):
             agree(machine.arrays, machine.read(word), 40)
@@ -137,9 +136,8 @@ def test_the_universal_machine_runs_itself_for_longer():
 def test_the_table_is_an_ordinary_machine_and_the_one_that_is_shipped():
     assert (len(UNIVERSAL.working), len(UNIVERSAL.symbols), len(UNIVERSAL.delta)) == (55, 10, 458)
     assert UNIVERSAL.unreachable() == ()
-    text = yaml_table.print_table(UNIVERSAL)
-    assert (EXAMPLES / "universal.yaml").read_text("utf-8") == text
-    assert yaml_table.parse(text) == UNIVERSAL
+    text = (EXAMPLES / "universal.yaml").read_text("utf-8")
+    assert parse_table(text) == UNIVERSAL
     assert sha256(text.encode()).hexdigest()[:16] == "56ccb795f3d2b72e"
 
 

@@ -12,7 +12,6 @@ from spanproof.topics.metrics.temporality import (
     CUMULATIVE,
     DELTA,
     timeline,
-    to_cumulative,
     to_delta,
 )
 
@@ -95,25 +94,22 @@ RUNS = st.lists(
 
 
 @given(RUNS)
-def test_delta_to_cumulative_and_back_is_the_same(runs):
-    now, points = 1, []
+def test_the_deltas_of_running_sums_are_what_was_summed(runs):
+    now, since, total, points, sums = 1, 1, 0, [], []
     for pause, length, value in runs:
+        if pause:  # the sum begins again after a gap
+            since, total = now + pause, 0
+        total += value
         points.append((now + pause, now + pause + length, value))
         now += pause + length
-    deltas = line(points, DELTA)
-    start, value = to_cumulative(deltas)
-    again = line(list(zip(start.tolist(), deltas.time.tolist(), value.tolist(), strict=True)))
+        sums.append((since, now, total))
+    deltas, again = line(points, DELTA), line(sums)
     assert told(again).keys() <= {"reset"}
     assert again.reset.tolist() == deltas.gap.tolist()
     back, values, known = to_delta(again)
     assert known.all()
     assert back.tolist() == deltas.start.tolist()
     assert values.tolist() == deltas.value.tolist()
-
-
-def test_what_was_counted_twice_has_no_sum():
-    with pytest.raises(UsageError, match="1 points count what others have counted"):
-        to_cumulative(line([(1, 5, 3), (4, 9, 2)], DELTA))
 
 
 def test_the_first_of_unknown_start_is_no_delta():
@@ -123,12 +119,10 @@ def test_the_first_of_unknown_start_is_no_delta():
     assert start.tolist()[1:] == [5, 9]
 
 
-def test_differences_and_running_sums_never_wrap():
+def test_differences_never_wrap():
     most = 2**63 - 1
     _start, value, _known = to_delta(line([(1, 5, -most), (1, 9, most)], monotonic=False))
     assert value.tolist() == [-most, 2 * most]
-    _start, value = to_cumulative(line([(1, 5, most), (5, 9, most)], DELTA))
-    assert value.tolist() == [most, 2 * most]
 
 
 def test_columns_of_different_lengths_are_refused():

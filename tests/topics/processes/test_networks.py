@@ -23,7 +23,7 @@ def cycle(*labels, initial=0):
 
 def philosophers(n):
     rules = [Rule(((i, "eat"),), f"eat{i}") for i in range(n)] + [
-        Rule(((i, f"{act}{hand}"), (n + (i + hand) % n, act)), "tau", f"{act}.{i}.{hand}")
+        Rule(((i, f"{act}{hand}"), (n + (i + hand) % n, act)), "tau")
         for i in range(n)
         for act in ("up", "down")
         for hand in (0, 1)
@@ -32,14 +32,16 @@ def philosophers(n):
     return Network([philosopher] * n + [cycle("up", "down")] * n, rules, "the table")
 
 
-def test_a_path_names_its_rules_and_the_states_of_the_components():
+def vector(explored, state):
+    """The state of each component."""
+    return explored.unpack(explored.words_of(state))[1]
+
+
+def test_the_philosophers_deadlock_when_each_holds_one_fork():
     table = Exploration(philosophers(4))
     assert (table.lts().n_states, table.lts().n_transitions) == (118, 300)
-    fired = table.along(deadlock_free(table).path)
-    assert sorted(rule.hidden for rule, _ in fired) == [f"up.{i}.0" for i in range(4)]
-    assert fired[-1][1] == (1,) * 8
-    with pytest.raises(AssertionError, match="no rule"):
-        table.along([("eat0", 1)])
+    path = deadlock_free(table).path
+    assert (len(path), vector(table, path[-1][1])) == (4, (1,) * 8)
 
 
 @pytest.mark.compiled
@@ -53,7 +55,7 @@ def test_a_state_may_take_many_words():
     stations = [cycle("get", "tau", "put", initial=int(i == n - 1)) for i in range(n)]
     rules = [Rule(((i, "put"), ((i + 1) % n, "get")), f"pass{i}") for i in range(n)]
     ring = Exploration(Network(stations, rules))
-    assert {ring.vector(state) for state in range(ring.lts().n_states)} == {
+    assert {vector(ring, state) for state in range(ring.lts().n_states)} == {
         tuple(phase * (i == holder) for i in range(n)) for holder in range(n) for phase in (1, 2)
     }
 

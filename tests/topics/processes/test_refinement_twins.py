@@ -98,13 +98,8 @@ def test_a_network_has_the_transitions_that_its_rules_give(draw):
     explored.grow(n_events=1)
     moves = explored.lts().transitions()
     expected = twin.network([(c.initial, c.transitions()) for c in components], rules)
-    assert sorted((explored.vector(s), a, explored.vector(t)) for s, a, t in moves) == sorted(
-        expected
-    )
-    for source, label, target in moves[-3:]:
-        [(rule, after)] = explored.along([(label, target)], source)
-        for c, own in rule.parts:
-            assert (own, after[c]) in components[c].moves(explored.vector(source)[c])
+    vectors = [explored.unpack(explored.words_of(s))[1] for s in range(explored.lts().n_states)]
+    assert sorted((vectors[s], a, vectors[t]) for s, a, t in moves) == sorted(expected)
 
 
 @some

@@ -26,7 +26,6 @@ from spanproof.errors import LimitError, UsageError
 from spanproof.table import Table
 from spanproof.table.identity import identify
 from spanproof.topics.speed.critical import (
-    ActivityGraph,
     calls_of,
     critical_paths,
     critical_rows,
@@ -36,7 +35,6 @@ from spanproof.topics.speed.critical import (
 )
 from spanproof.topics.speed.critical import report as values
 from spanproof.topics.speed.critical import text as wording
-from spanproof.topics.speed.critical.activities import WIDTH_MAX
 from spanproof.topics.speed.critical.answer import critical_path
 
 pytestmark = pytest.mark.kernels
@@ -113,21 +111,6 @@ def test_made_trees(case):
         == oracle.path(spans, root)  # fmt: skip
 
 
-@pytest.mark.integration
-@pytest.mark.parametrize("case", cases("dags.ndjson"), ids=lambda case: case["id"])
-def test_made_graphs(case):
-    graph = ActivityGraph(case["durations"], [tuple(edge) for edge in case["edges"]])
-    assert graph.work == case["work"]
-    assert graph.span == case["span"]
-    for name in ("earliest_start", "slack", "drag"):
-        assert getattr(graph, name).tolist() == case[name], name
-    assert graph.width == case["width"]
-    path = graph.critical_path
-    assert sum(case["durations"][i] for i in path) == graph.span
-    edges = {tuple(edge) for edge in case["edges"]}
-    assert all(step in edges for step in itertools.pairwise(path))
-
-
 # -- against the definitions
 
 
@@ -195,10 +178,9 @@ def test_slack_drag_and_what_if_are_those_of_the_graph_computed_anew(spans, data
         assert found.own_ns[row] == graph.alone[row]
         assert found.slack_ns[row] == graph.slack(row), row
         assert found.drag_ns[row] == graph.drag(row), row
-        assert found.activity_ns(row) == sum(own for *_e, owner, own in graph.edges if owner == row)
-        assert found.what_if_less(row, 2**62) == graph.drag(row)
     share = {span.id: data.draw(st.sampled_from((0.0, 0.25, 0.5, 1.0))) for span in spans}
-    assert found.what_if(share)[0] == graph.length() - graph.length(share)
+    millionths = np.array([share[row] * 10**6 for row in range(len(spans))], np.int64)
+    assert found.what_if(millionths)[0] == graph.length() - graph.length(share)
 
 
 @st.composite
@@ -319,12 +301,9 @@ def test_wrong_questions_are_refused():
     with pytest.raises(UsageError, match="--across needs"):
         critical_paths(identity, across=True)
     found = work_span(identity)
-    for share in ({5: 0.5}, {0: 1.5}, {0: -0.1}, np.array([2_000_000], np.int64)):
+    for share in (-1, 1_000_001):
         with pytest.raises(UsageError):
-            found.what_if(share)
-    with pytest.raises(UsageError):
-        found.what_if_less(0, -1)
-    assert found.what_if_less(0, 3) == 3
+            found.what_if(np.array([share], np.int64))
     assert critical_rows(identity, 0)[0].end_ns == 9
     assert critical_rows(identity, 7) == []
     assert critical_paths(identify(Table.empty())).traces.size == 0
@@ -382,61 +361,10 @@ def test_work_is_no_less_than_the_path_and_slack_is_0_on_it(spans):
     own = np.zeros(len(spans), np.int64)
     np.add.at(own, paths.row, paths.high - paths.low)
     assert (found.drag_ns <= own).all()
-    assert found.what_if(dict.fromkeys(range(len(spans)), 0.0)).tolist() == [length]
+    assert found.what_if(np.zeros(len(spans), np.int64)).tolist() == [length]
     contexts, left_out = totals_of(paths).by_context()
     assert sum(t.exclusive_ns for t in contexts) == length
     assert left_out == 0
-
-
-@pytest.mark.integration
-@examples(EXAMPLES)
-@given(st.data())
-def test_activity_graphs_are_those_computed_anew(data):
-    n = data.draw(st.integers(1, 7))
-    durations = data.draw(st.lists(st.integers(0, 4), min_size=n, max_size=n))
-    pairs = [(a, b) for a in range(n) for b in range(a + 1, n)]
-    edges = data.draw(st.lists(st.sampled_from(pairs), max_size=12)) if pairs else []
-    numbers = data.draw(st.permutations(range(n)))
-    moved = [(numbers[a], numbers[b]) for a, b in edges]
-    lasting = [0] * n
-    for i, duration in enumerate(durations):
-        lasting[numbers[i]] = duration
-    graph = ActivityGraph(lasting, moved)
-    assert graph.span == max(oracle.finish(durations, sorted(edges)))
-    for i, k in enumerate(numbers):
-        assert graph.slack[k] == oracle.slack_of(durations, sorted(edges), i)
-        assert graph.drag[k] == oracle.drag_of(durations, sorted(edges), i)
-    assert graph.width == oracle.width_of(n, edges)
-    assert graph.parallelism == (graph.work / graph.span if graph.span else 1.0)
-
-
-def test_activity_graphs_that_are_none_are_refused():
-    with pytest.raises(UsageError, match="cycle"):
-        ActivityGraph([1, 2], [(0, 1), (1, 0)])
-    with pytest.raises(UsageError, match="activities 0 to 0"):
-        ActivityGraph([1], [(0, 1)])
-    with pytest.raises(UsageError, match="negative"):
-        ActivityGraph([-1], [])
-    with pytest.raises(UsageError, match="whole"):
-        ActivityGraph([0.5], [])
-    with pytest.raises(LimitError):
-        ActivityGraph([2**61, 2**61], [])
-    with pytest.raises(LimitError):
-        _width = ActivityGraph([1] * (WIDTH_MAX + 1), []).width
-    empty = ActivityGraph([], [])
-    assert (empty.span, empty.width, empty.critical_path, empty.drag.size) == (0, 0, (), 0)
-
-
-def test_a_wide_graph_has_its_width():
-    """A grid of chains, edges one layer down: the width is that of a layer."""
-    wide, deep = 30, 10
-    edges = [
-        (layer * wide + k, (layer + 1) * wide + (k + step) % wide)
-        for layer in range(deep - 1)
-        for k in range(wide)
-        for step in (0, 1)
-    ]
-    assert ActivityGraph([1] * (wide * deep), edges).width == wide
 
 
 # -- hostile shapes

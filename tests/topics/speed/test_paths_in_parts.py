@@ -13,12 +13,12 @@ import pytest
 from tests.support.parts import InProcessEngine, check_in_parts, in_parts
 from tests.support.paths import ROOT
 from tests.support.shared import shared
+from tests.support.skew import solve
 from tests.support.span_worlds import Span, traced
 
 import spanproof
 from spanproof import Recording, critical_path
 from spanproof.errors import LimitError, UsageError
-from spanproof.order.skew import solve
 from spanproof.recording import labelling
 from spanproof.recording.steps import keep_first, scatter
 from spanproof.topics.speed.critical import contexts, digest, most_time, quantiles, skewed

@@ -359,6 +359,3 @@ def _key(text: Any) -> Any:
 
 def _line(data: Bytes, at: int) -> str:
     return f"line {int(np.count_nonzero(data[:at] == 10)) + 1}"
-
-
-Reader = Callable[[Bytes], Tokens]

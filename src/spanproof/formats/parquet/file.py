@@ -43,7 +43,6 @@ from spanproof.formats.parquet.rows import (
 from spanproof.table import views
 from spanproof.table.batches import Batches
 from spanproof.table.mixed import Mixed
-from spanproof.table.table import Table
 
 if TYPE_CHECKING:
     from pyarrow.parquet import FileMetaData
@@ -95,19 +94,14 @@ def _as_column(rows: pa.RecordBatch, schema: pa.Schema, place: int) -> list[pa.A
     return [structs if i == place else pa.nulls(len(rows), f.type) for i, f in enumerate(schema)]
 
 
-def read_parquet(source: str | PathLike[str] | BinaryIO, *, max_bytes: int = MAX_BYTES) -> Table:
-    """The traces of a file that `write_parquet` wrote, from its path or opened.
+def read_mixed(
+    source: str | PathLike[str] | BinaryIO, *, max_bytes: int = MAX_BYTES, log: Log | None = None
+) -> Mixed:
+    """Everything in a file that `write_parquet` wrote. `log` is that of `read_rows`.
 
     Raises TraceError for any other file and for a damaged one, LimitError where it unpacks to
     more than `max_bytes`; OSError only for a path that cannot be opened. O(rows).
     """
-    return read_mixed(source, max_bytes=max_bytes).traces
-
-
-def read_mixed(
-    source: str | PathLike[str] | BinaryIO, *, max_bytes: int = MAX_BYTES, log: Log | None = None
-) -> Mixed:
-    """Everything in such a file; raises as `read_parquet` does. `log` is that of `read_rows`."""
     if isinstance(source, (str, PathLike)):
         with Path(source).open("rb") as file:
             return _Reader(file, log=log).read_whole(max_bytes)
@@ -123,7 +117,7 @@ class RowGroup(NamedTuple):
 
 
 def list_row_groups(file: BinaryIO | pa.NativeFile) -> list[RowGroup]:
-    """The row groups of a seekable file, from its footer. Raises as `read_parquet` does."""
+    """The row groups of a seekable file, from its footer. Raises as `read_mixed` does."""
     return _Reader(file).groups
 
 

@@ -242,24 +242,6 @@ class Segment:
         return DamagedIndexError(f"the segment's {part} is damaged", path=self._path)
 
 
-def read_segment(
-    path: str | os.PathLike[str],
-    start: int = 0,
-    stop: int | None = None,
-    report: Callable[[str], None] | None = None,
-) -> Iterator[Record]:
-    """A segment's records, or those from the `start`th up to the `stop`th.
-
-    A damaged record raises TraceError, unless there is a `report` to receive a line about it.
-    """
-
-    def refuse(line: str) -> None:
-        raise TraceError(line, path=str(path))
-
-    segment = Segment(path, report or refuse)
-    return segment.read_offsets(segment.read_table()["offset"][start:stop].tolist())
-
-
 def read_record_sizes(path: str | os.PathLike[str]) -> list[int]:
     """The bytes of each of a segment's requests when unpacked, to divide it into ranges."""
     sizes: list[int] = Segment(path, lambda _line: None).read_table()["size"].tolist()

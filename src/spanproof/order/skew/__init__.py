@@ -1,6 +1,7 @@
 """Clock skew: find the clock offsets that fit a set of spans, or prove that none fit.
 
-    solve(table) → Skew: the offsets of every clock domain, or why there are none
+    system_of(identity, vouched) → the constraints that the times put on the clocks
+    Judged(setting, constraints).skew() → the offsets of every clock domain, or why there are none
     corrected(table, skew) → the table with each domain's offset taken off its times
 
 An edge says that a point of one span comes before a point of another; with one unknown
@@ -21,7 +22,6 @@ from spanproof.order.skew.answer import (
     Violation,
 )
 from spanproof.order.skew.correction import corrected
-from spanproof.order.skew.system import solve
 
 __all__ = [
     "Constraint",
@@ -35,5 +35,4 @@ __all__ = [
     "Step",
     "Violation",
     "corrected",
-    "solve",
 ]

@@ -215,7 +215,7 @@ class Raw:
 
 @dataclass(frozen=True, kw_only=True)
 class Skew:
-    """The result of `solve`: the clock offsets that fit under a clock model, or why none fit.
+    """The clock offsets that fit under a clock model, or why none fit.
 
     - `reference`: the name of the clock whose offset is 0.
     - `origin_ns`: the reference clock's first timestamp. Under `Model.DRIFT`, offsets apply at this

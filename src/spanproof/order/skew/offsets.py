@@ -14,14 +14,11 @@ from functools import cached_property
 from typing import Any, Final
 
 import numpy as np
-import numpy.typing as npt
 
 from spanproof.arrays import Bytes, Int32, Int64, Integers, Mask
 from spanproof.errors import LimitError
 from spanproof.order.skew.answer import Interval
 from spanproof.order.skew.constraints import Constraints
-
-Values = npt.NDArray[Any]  # int64, or Python's integers
 
 BUDGET: Final = 4 * 10**9  # edges looked at: some seconds
 _DENSE: Final = 2**22  # pairs of domains for which a table is kept

@@ -1,67 +1,23 @@
-"""`solve`: the system of constraints put up and decided, model by model."""
+"""The system of constraints that the times of a table put on its clocks."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
 from typing import Final, NamedTuple
 
 import numpy as np
 
 from spanproof.arrays import Int32, Integers
-from spanproof.errors import UsageError
 from spanproof.order.clocks import Clocks, clocks_of, domain_number
 from spanproof.order.relations import Relation
 from spanproof.order.resolution import MILLISECOND_NS, resolution_ns, suspected_ns
-from spanproof.order.skew.answer import Model, Skew
+from spanproof.order.skew.answer import Model
 from spanproof.order.skew.constraints import Constraints, clocked, constraints
-from spanproof.order.skew.decision import Judged
 from spanproof.order.skew.grades import Setting
 from spanproof.order.vouched import Vouched
 from spanproof.table import Table
-from spanproof.table.identity import Identity, identify
+from spanproof.table.identity import Identity
 
 TRUSTED: Final = (Relation.SYNC_END, Relation.LINK_START)
-
-
-def solve(
-    source: Table | Identity,
-    *,
-    model: Model = Model.CONSTANT,
-    resolution: bool = True,
-    reference: str | None = None,
-    same_clock: Sequence[Sequence[str]] = (),
-    trust: Collection[Relation] = (),
-) -> Skew:
-    """Decide whether clocks of the given model can have produced the timestamps of a table.
-
-    Each named clock domain is assumed to be a single clock.
-
-    - `resolution`: treat each timestamp t as the range [t, t + its resolution]. With False,
-      timestamps are taken as exact.
-    - `reference`: the clock whose offset is 0. The default is the clock with the most spans.
-    - `same_clock`: groups of domain names that share a clock. Each group takes its first name.
-    - `trust`: the kinds of assumed edges to treat as definite, SYNC_END or LINK_START.
-
-    The result is sound: a *violated* verdict, and every cycle and refutation, comes with
-    constraints that sum to a contradiction in integer arithmetic. For constant offsets it is also
-    complete. With drift, a case that can be neither proved nor refuted is *unknown*.
-
-    Raises UsageError for an unknown clock name or a kind of edge that cannot be trusted, and
-    LimitError if the system of constraints is too large.
-
-    The cost is O(spans + links) and one sort, plus at worst O(d · e) for d clocks of which e pairs
-    communicate.
-    """
-    wrong = [kind for kind in trust if kind not in TRUSTED]
-    if wrong:
-        kinds = ", ".join(kind.label for kind in TRUSTED)
-        raise UsageError(f"{wrong[0].label} is not an assumption", f"choose from {kinds}")
-    identity = source if isinstance(source, Identity) else identify(source)
-    vouched = Vouched(
-        trust=tuple(trust), same_clock=tuple(map(tuple, same_clock)), drifting=model is Model.DRIFT
-    )
-    system = system_of(identity, vouched, resolution=resolution, reference=reference)
-    return Judged(system.setting, system.constraints).skew()
 
 
 class System(NamedTuple):
@@ -82,9 +38,15 @@ def system_of(
     reference: str | None = None,
     clocks: Clocks | None = None,
 ) -> System:
-    """`clocks`: those of the identity, if they are known. Raises UsageError as `solve`.
+    """Return the constraints of an identity. Each named clock domain counts as a single clock.
 
-    Where a time is in the wrong order, times that look rounded are taken to be.
+    - `resolution`: treat each timestamp t as the range [t, t + its resolution]. With False,
+      timestamps are taken as exact.
+    - `reference`: the clock whose offset is 0. The default is the clock with the most spans.
+    - `clocks`: those of the identity, if they are known.
+
+    Where a time is in the wrong order, times that look rounded are taken to be. Raises UsageError
+    for an unknown clock name.
     """
     table, clocks = identity.table, clocks or clocks_of(identity, vouched.same_clock)
     fine = resolution_ns(identity) if resolution else None

@@ -65,11 +65,6 @@ class _Digest(NamedTuple):
         )
 
 
-def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
-    """`analyse` of a recording in memory."""
-    return recording.run(analyse(limit))
-
-
 def analyse(limit: int | None) -> Steps[Judgement]:
     """The findings in the order of their events, cluster by cluster.
 

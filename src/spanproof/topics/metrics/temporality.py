@@ -17,7 +17,6 @@ import numpy.typing as npt
 from spanproof.arrays import Int64, Mask
 from spanproof.errors import UsageError
 
-UNSPECIFIED: Final = 0
 DELTA: Final = 1
 CUMULATIVE: Final = 2
 
@@ -128,32 +127,12 @@ def _equal(order: Int64, *columns: npt.NDArray[Any]) -> Mask:
     return same
 
 
-def _roomy(values: npt.NDArray[Any], n: int) -> npt.NDArray[Any]:
-    """A copy in which no sum or difference of n values wraps: beyond 64 bits, Python's integers."""
+def _roomy(values: npt.NDArray[Any]) -> npt.NDArray[Any]:
+    """A copy in which no difference of two values wraps: beyond 64 bits, Python's integers."""
     whole = values.dtype.kind == "i" and values.size
-    if whole and max(int(values.max()), -int(values.min())) * n >= 2**63:
+    if whole and max(int(values.max()), -int(values.min())) * 2 >= 2**63:
         return values.astype(object)
     return values.copy()
-
-
-def to_cumulative(points: Timeline) -> tuple[Int64, npt.NDArray[Any]]:
-    """Convert delta points to cumulative ones, and return the arrays `(start, value)`.
-
-    The running sum restarts after each gap. Integer sums are exact. Raises UsageError if points
-    overlap or conflict, because something would be counted twice.
-    """
-    twice = points.overlap | points.conflict
-    if twice.any():
-        raise UsageError(
-            f"{int(twice.sum())} points count what others have counted: their sum is unknown",
-            "`timeline` marks them as `overlap` and `conflict`",
-        )
-    begins = np.flatnonzero(points.first | points.gap)
-    value = _roomy(points.value, points.value.size)
-    for begin, end in zip(begins, [*begins[1:], value.size], strict=True):
-        np.cumsum(value[begin:end], out=value[begin:end])
-    lengths = np.diff([*begins, value.size])
-    return np.repeat(points.start[begins], lengths), value
 
 
 def to_delta(points: Timeline) -> tuple[Int64, npt.NDArray[Any], Mask]:
@@ -162,11 +141,11 @@ def to_delta(points: Timeline) -> tuple[Int64, npt.NDArray[Any], Mask]:
     Each delta is the change since the previous point. The first point of a sequence counts from its
     start time, and `known` is False if it has no start time.
     """
-    value, start = _roomy(points.value, 2), points.start.copy()
+    value, start = _roomy(points.value), points.start.copy()
     begins = points.first | points.reset | points.fall | points.overlap
     on = np.flatnonzero(~begins)
     with np.errstate(invalid="ignore", over="ignore"):  # ∞ − ∞ is NaN
-        value[on] -= _roomy(points.value, 2)[on - 1]
+        value[on] -= _roomy(points.value)[on - 1]
     start[on] = points.time[on - 1]
     # After a fall with the same start, counting began again at some moment since the last point.
     again = np.flatnonzero(points.fall | (points.reset & (points.start == 0)))

@@ -30,11 +30,6 @@ class _Found(NamedTuple):
     position: int
 
 
-def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
-    """`analyse` of a recording in memory."""
-    return recording.run(analyse(limit))
-
-
 def analyse(limit: int | None) -> Steps[Judgement]:
     stored: list[Stored] = yield from collect(_read_part, add)
     best: dict[tuple[str, str, bool], tuple[tuple[int, int], _Found]] = {}

@@ -22,18 +22,12 @@ from spanproof.topics.causality.logs.records import Records, records_of
 from spanproof.topics.causality.logs.sentences import LogFindings
 
 
-def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
-    """Run the `log` check.
-
-    The result lists at most `limit` findings of each code, but counts all of them. An
-    `out_of_order` or `same_time` finding covers one batch of log records, and names the first
-    records affected. O(spans + records · log records).
-    """
-    return recording.run(analyse(limit))
-
-
 def analyse(limit: int | None) -> Steps[Judgement]:
-    """A part has whole batches, and copies of the spans that they name."""
+    """List at most `limit` findings of each code, and count all. O(spans + records · log records).
+
+    An `out_of_order` or `same_time` finding covers one batch of log records, and names the first
+    records affected. A part has whole batches, and copies of the spans that they name.
+    """
     judgement = yield from collect(partial(_digest, limit), partial(Judgement.plus, limit=limit))
     lacking = "" if judgement.covered["log_records"] else "there are no log records"
     return replace(judgement, lacking=lacking)

@@ -11,7 +11,7 @@ import re
 from string import ascii_uppercase
 from typing import Final
 
-from spanproof.errors import TraceError, UsageError
+from spanproof.errors import TraceError
 from spanproof.topics.machines.turing.machine import Machine, Transition
 
 _HALT: Final = "Z"
@@ -30,7 +30,6 @@ def parse(text: str) -> Machine:
     """Parse a machine in one-line notation, such as "1RB1LB_1LA1RZ".
 
     The start state is A, the blank is 0, and all other symbols form the input alphabet.
-    `print_line` returns the same text, except that it writes every halting state as `Z`.
 
     Raises TraceError, with the position of the character, if the text is invalid.
     """
@@ -84,31 +83,3 @@ def _transition(entry: str, states: str, symbols: str, at: int) -> Transition:
 
 def _place(at: int) -> str:
     return f"character {at + 1}"
-
-
-def print_line(machine: Machine) -> str:
-    """Return the machine in one-line notation. States and symbols are renamed, in order.
-
-    Raises UsageError if the machine has an accepting or rejecting state, more than 25 states, or
-    more than 10 symbols, because the notation cannot express these.
-    """
-    n_states, n_symbols = len(machine.working), len(machine.symbols)
-    if n_states > _STATES_MAX or n_symbols > 10:
-        raise UsageError(
-            f"one line cannot hold {n_states} states and {n_symbols} symbols",
-            f"at most {_STATES_MAX} states and 10 symbols; write YAML",
-        )
-    if machine.accept is not None or machine.reject is not None:
-        raise UsageError("the one-line format has no accept or reject state", "write YAML")
-    state = dict(zip(machine.working, ascii_uppercase, strict=False))
-    state |= dict.fromkeys(machine.halting, _HALT)
-    symbol = {name: str(i) for i, name in enumerate(machine.symbols)}
-    return "_".join(
-        "".join(
-            f"{symbol[found.write]}{found.move}{state[found.next]}"
-            if (found := machine.delta.get((q, a)))
-            else "---"
-            for a in machine.symbols
-        )
-        for q in machine.working
-    )

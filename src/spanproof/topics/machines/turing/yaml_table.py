@@ -25,7 +25,6 @@ from spanproof.topics.machines.turing.machine import ENTRIES_MAX, Machine, Trans
 from spanproof.topics.machines.turing.yaml_nodes import (
     HINT,
     Node,
-    parse_fields,
     read_name,
     read_pairs,
 )
@@ -35,17 +34,11 @@ _NAMES: Final = ("blank", "start", "accept", "reject", "halt")
 _NEEDED: Final = (*_LISTS, "start", "delta")
 
 
-def parse(text: str) -> Machine:
-    """The machine that a table describes.
-
-    Raises TraceError with the line, and with the field where the table is no machine; LimitError
-    for a text that is too long.
-    """
-    return read_machine(parse_fields(text), text)
-
-
 def read_machine(fields: Mapping[str, Node], text: str) -> Machine:
-    """The same of a text whose fields have been parsed."""
+    """Return the machine that a table describes, from the parsed fields of its text.
+
+    Raises TraceError with the line, and with the field where the table is no machine.
+    """
     for name, node in fields.items():
         if name not in (*_LISTS, *_NAMES, "delta"):
             raise TraceError(
@@ -84,31 +77,3 @@ def _texts(node: Node, what: str) -> Iterator[str]:
     if node.kind != "list":
         raise TraceError(f"{what} is not a list", f"line {node.line}", "write [a, b]")
     return (read_name(part, f"a part of {what}") for part in node.parts)
-
-
-def print_table(machine: Machine) -> str:
-    """The machine as a table; read again it is the same machine."""
-    rows = [f"{name}: [{', '.join(map(_scalar, getattr(machine, name)))}]" for name in _LISTS]
-    named = {name: getattr(machine, name) for name in _NAMES}
-    rows += [f"{name}: {_scalar(value)}" for name, value in named.items() if value is not None]
-    rows.append("delta:" if machine.delta else "delta: {}")
-    entries: dict[str, list[str]] = {}
-    for (state, symbol), found in machine.delta.items():
-        to = ", ".join(map(_scalar, found))
-        entries.setdefault(state, []).append(f"    {_scalar(symbol)}: [{to}]")
-    for state, told in entries.items():
-        rows += [f"  {_scalar(state)}:", *told]
-    return "\n".join(rows) + "\n"
-
-
-def _scalar(text: str) -> str:
-    """A name as it is, or quoted where YAML would take it for something else."""
-    if text.isascii() and text.replace("_", "").replace("-", "a").isalnum() and text[0] != "-":
-        return text
-    if text == "_":
-        return text
-    return '"' + "".join(map(_character, text)) + '"'
-
-
-def _character(c: str) -> str:
-    return c if c.isprintable() and c not in '"\\' else f"\\U{ord(c):08X}"

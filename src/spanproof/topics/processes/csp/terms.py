@@ -75,11 +75,6 @@ class Call(Term):
         return self.place.source.error(self.place.offset, found, hint)
 
 
-def named(name: str, body: Callable[[], Term]) -> Call:
-    """A call that its name identifies, for models that are built in Python."""
-    return Call(name, body, lambda: name)
-
-
 @term
 class Constant(Term):
     """One of the four below."""

@@ -6,10 +6,9 @@ Any fixed tree of parallel, hiding, restriction and renaming flattens to this fo
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import product
 from typing import NamedTuple
 
 from spanproof.topics.processes.lts.columns import Lts
@@ -20,14 +19,10 @@ Vector = tuple[int, ...]  # the state of each component
 
 
 class Rule(NamedTuple):
-    """If each of `parts` can do its label, all do so at once, and the network does `label`.
-
-    `hidden` is for reports: the event that a τ was before it was hidden.
-    """
+    """If each of `parts` can do its label, all do so at once, and the network does `label`."""
 
     parts: tuple[Part, ...]
     label: str
-    hidden: str = ""
 
 
 @dataclass(frozen=True, eq=False)
@@ -57,24 +52,3 @@ class Network:
     def all_rules(self) -> list[Rule]:
         """The rules, and one for the τ of each component."""
         return [*self.rules, *(Rule(((c, TAU),), TAU) for c in range(len(self.components)))]
-
-    def firings(self, vector: Vector) -> Iterator[tuple[Rule, Vector]]:
-        """Each rule that can fire, with each state it can lead to. For runs, not for searches."""
-        offers: dict[Part, list[int]] = {}
-        for c, state in enumerate(vector):
-            for label, target in self.components[c].moves(state):
-                offers.setdefault((c, label), []).append(target)
-        for offer in offers:
-            for rule in self._by_first_part.get(offer, ()):
-                for targets in product(*(offers.get(part, ()) for part in rule.parts)):
-                    after = list(vector)
-                    for (c, _), target in zip(rule.parts, targets, strict=True):
-                        after[c] = target
-                    yield rule, tuple(after)
-
-    @cached_property
-    def _by_first_part(self) -> dict[Part, list[Rule]]:
-        filed: dict[Part, list[Rule]] = {}
-        for rule in self.all_rules:
-            filed.setdefault(rule.parts[0], []).append(rule)
-        return filed

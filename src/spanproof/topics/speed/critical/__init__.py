@@ -7,12 +7,10 @@ wording and pictures.
 
 from spanproof.calls.paths import Paths, Until, critical_paths, critical_rows
 from spanproof.calls.trees import Calls, calls_of
-from spanproof.topics.speed.critical.activities import ActivityGraph
 from spanproof.topics.speed.critical.totals import Totals, totals_of
 from spanproof.topics.speed.critical.work_span import WorkSpan, work_span
 
 __all__ = [
-    "ActivityGraph",
     "Calls",
     "Paths",
     "Totals",

@@ -21,14 +21,13 @@ after something ended waited for it. O(spans · log spans) for all spans togethe
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Mask, Nanoseconds
+from spanproof.arrays import Int32, Int64, Mask, Nanoseconds
 from spanproof.calls.trees import Calls, calls_of
 from spanproof.errors import UsageError
 from spanproof.table.identity import Identity
@@ -95,28 +94,17 @@ class WorkSpan:
         slack[~self.reached] = UNREACHED
         return slack, drag
 
-    def what_if(self, share: Mapping[int, float] | Nanoseconds) -> Nanoseconds:
+    def what_if(self, millionths: Int64) -> Nanoseconds:
         """Return int64[traces]: how much earlier each root would end if spans were faster.
 
-        `share` gives the fraction of each span's self time that remains. It is either a mapping
-        from rows to values from 0.0 to 1.0, where omitted rows count as 1.0, or an int64[n] array
-        in millionths. Each stretch of self time is rounded down to whole nanoseconds.
+        `millionths`, int64[n], gives the share of each span's self time that remains. Each stretch
+        of self time is rounded down to whole nanoseconds.
 
-        Raises UsageError for a share or row that is out of range. O(spans).
+        Raises UsageError for a share that is out of range. O(spans).
         """
         from spanproof.kernels.work_span import lengths
 
         n = self.low.size
-        millionths = np.full(n, WHOLE, np.int64)
-        if isinstance(share, np.ndarray):
-            millionths = share.astype(np.int64)
-        else:
-            for row, part in share.items():
-                if not 0 <= row < n:
-                    raise UsageError(f"there is no row {row}", f"rows are 0 to {n - 1}")
-                if not 0 <= part <= 1:
-                    raise UsageError(f"a share of {part} of a span's time", "0.0 to 1.0 can stay")
-                millionths[row] = round(part * WHOLE)
         if n and not 0 <= int(millionths.min()) <= int(millionths.max()) <= WHOLE:
             raise UsageError("shares are 0 to 1,000,000 millionths")
         length, at = np.zeros(n, np.int64), np.zeros(n, np.int64)
@@ -129,30 +117,6 @@ class WorkSpan:
         root = self.calls.roots[there]
         gain[there] = self.high[root] - self.low[root] - length[root]
         return gain
-
-    def what_if_less(self, row: int, less_ns: int) -> int:
-        """Return how much earlier the root would end if the span had `less_ns` less self time.
-
-        All stretches of its self time shrink in proportion, at most to zero.
-        """
-        own = self.activity_ns(row)
-        if less_ns < 0:
-            raise UsageError(f"{less_ns} ns less", "give a time of 0 or more")
-        if not own:
-            return 0
-        return int(self.what_if({row: max(own - less_ns, 0) / own})[self.calls.identity.trace[row]])
-
-    def activity_ns(self, row: int) -> int:
-        """Return the span's self time in the graph: all time not spent waiting for a call."""
-        if self.low[row] < 0:
-            return 0
-        k = int(np.flatnonzero(self.order == row)[0])
-        now, total = int(self.low[row]), 0
-        for event in self.event[self.bounds[k] : self.bounds[k + 1]].tolist():
-            at = int(self.low[event]) if event >= 0 else int(self.high[~event])
-            total += at - now if event >= 0 else 0
-            now = at
-        return total + int(self.high[row]) - now
 
 
 def work_span(source: Identity | Calls, *, until: str = "root") -> WorkSpan:

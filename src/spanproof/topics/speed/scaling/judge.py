@@ -34,11 +34,6 @@ _OPEN: Final = "open claims"  # a figure of parts, which adds up
 _Fault = tuple[str, dict[str, Any]]
 
 
-def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
-    """`analyse` of a recording in memory."""
-    return recording.run(analyse(limit))
-
-
 def analyse(limit: int | None) -> Steps[Judgement]:
     """Every code of `parallelism`, an execution each, in the table's order. O(spans log spans)."""
     answer = yield from collect(partial(_judge_part, limit), partial(Judgement.plus, limit=limit))

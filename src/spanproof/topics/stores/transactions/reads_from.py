@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Final
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -21,8 +21,6 @@ import numpy.typing as npt
 from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.history import NEVER, Access, Outcome, Transactions
 from spanproof.kernels import isolation_reads as fates
-
-FLAWS: Final = (fates.NOBODY, fates.OWN_MISSED, fates.FUTURE, fates.ABORTED, fates.INTERMEDIATE)
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
