@@ -155,7 +155,7 @@ def _make_announcers(
 
 def _collect_signals(stack: ExitStack) -> list[int]:
     """Return the signals that ask the server to stop. The list grows until `stack` ends."""
-    from spanproof.serve.children import KEYBOARD_SIGNALS
+    from spanproof.guards.workers import KEYBOARD_SIGNALS
 
     signals: list[int] = []  # no Event: a second signal could interrupt the holder of its lock
     for number in (*KEYBOARD_SIGNALS, signal.SIGTERM):

@@ -22,7 +22,7 @@ from urllib.parse import quote, urlsplit
 from spanproof.errors import UsageError
 from spanproof.findings.printable import printable
 from spanproof.guards.stopwatch import Stopwatch, read_family
-from spanproof.serve.children import KEYBOARD_SIGNALS
+from spanproof.guards.workers import KEYBOARD_SIGNALS
 from spanproof.serve.sdk_files import list_diverting
 
 _FOR_OTHER_SERVER: Final = re.compile(

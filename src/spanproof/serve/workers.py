@@ -6,21 +6,19 @@ gives all its memory back.
 
 from __future__ import annotations
 
-import pickle
-import subprocess
-import sys
 import threading
-from typing import Any, Final, Literal
+import traceback
+from functools import partial
+from typing import Any, Literal
 
 from starlette.responses import Response
 
 from spanproof.formats.store.directory import announce_damage
-from spanproof.serve.children import start_child
+from spanproof.guards.workers import Pool, Recipe
+from spanproof.serve import worker
 from spanproof.serve.replies import RETRY_SECONDS
 from spanproof.serve.web import error_response
 from spanproof.serve.why.task import AT_ONCE
-
-_COMMAND: Final = (sys.executable, "-P", "-m", "spanproof.serve.worker")
 
 
 class WorkerError(Exception):
@@ -50,7 +48,7 @@ class Workers:
     def __init__(self, at_once: int = AT_ONCE) -> None:
         self._at_once = at_once
         self._lock = threading.Lock()
-        self._children: set[subprocess.Popen[bytes]] = set()
+        self._pools: set[Pool] = set()  # of one worker each
         self._is_closed = False
 
     def run(self, function: str, *arguments: object, seconds: float) -> Any:
@@ -58,18 +56,18 @@ class Workers:
 
         Raises WorkerError. An exception in the function counts as a crash.
         """
-        call = pickle.dumps((function, arguments, seconds))
+        pool = Pool(Recipe(worker.prepare, partial(WorkerError, "crash")), 1)
         with self._lock:
-            if self._is_closed or len(self._children) >= self._at_once:
+            if self._is_closed or len(self._pools) >= self._at_once:
                 raise WorkerError("busy")
-            self._children.add(child := start_child(_COMMAND))
+            self._pools.add(pool)
         try:
-            with child:
-                output = self._wait_for(child, call, seconds)
+            pool.submit(0, (function, arguments, seconds))
+            result, damage = self._wait_for(pool, seconds)
         finally:
+            pool.close()
             with self._lock:
-                self._children.remove(child)
-        result, damage = pickle.loads(output)  # noqa: S301 - the child's
+                self._pools.remove(pool)
         for directory, line in damage:
             announce_damage(directory, line)
         return result
@@ -78,17 +76,20 @@ class Workers:
         """End the work under way, and start no more."""
         with self._lock:
             self._is_closed = True
-            for child in self._children:
-                child.kill()
+            for pool in self._pools:
+                pool.kill()
 
-    def _wait_for(self, child: subprocess.Popen[bytes], call: bytes, seconds: float) -> bytes:
-        try:
-            output, _ = child.communicate(call, seconds)
-        except subprocess.TimeoutExpired:
-            child.kill()
-            raise WorkerError("timeout", seconds) from None
+    def _wait_for(self, pool: Pool, seconds: float) -> Any:
+        # `close` may have come before the worker had started.
+        finished = [] if self._is_closed else pool.wait(seconds)
         if self._is_closed:
             raise WorkerError("closed")
-        if child.returncode:
-            raise WorkerError("crash", child.returncode)
-        return output
+        if not finished:
+            raise WorkerError("timeout", seconds)
+        [(_number, result, error)] = finished
+        if isinstance(error, WorkerError):
+            raise error
+        if error is not None:
+            traceback.print_exception(error)
+            raise WorkerError("crash", 1)
+        return result

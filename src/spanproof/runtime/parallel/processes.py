@@ -8,14 +8,11 @@ once. Refuses to know what a task does.
 from __future__ import annotations
 
 import pickle
-import traceback
-from collections.abc import Sequence
+from collections import deque
+from collections.abc import Callable, Sequence
 from contextlib import suppress
-from itertools import count
-from multiprocessing import connection, get_context
-from multiprocessing.connection import Connection
+from functools import partial
 from time import monotonic
-from types import TracebackType
 from typing import Any, Final, Self
 
 from opentelemetry import trace
@@ -25,6 +22,7 @@ from opentelemetry.propagators.composite import CompositePropagator
 from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
 
 from spanproof.errors import UsageError
+from spanproof.guards.workers import Finished, Pool, Recipe, Start, make_portable
 from spanproof.runtime.parallel.carried import CarryingProvider
 from spanproof.runtime.parallel.doing import Done, do
 from spanproof.runtime.parallel.ledger import Ledger
@@ -34,6 +32,8 @@ from spanproof.vocabulary.parallel import FAILED
 _START_S: Final = 60.0  # a process that has not said hello by then never will
 _PROPAGATOR: Final = CompositePropagator([TraceContextTextMapPropagator(), W3CBaggagePropagator()])
 
+Job = tuple[dict[str, str], bytes] | None  # the context and the task; None only asks for an answer
+
 
 class Processes:
     """So many processes, ready when the block begins and gone when it ends.
@@ -42,28 +42,22 @@ class Processes:
     """
 
     def __init__(self, workers: int, first: Task) -> None:
-        task = _pickled(0, first)
-        self._at_work = [_Worker(number, task) for number in range(workers)]
+        recipe = Recipe(partial(_prepare, _pickled(0, first)), _describe_death, lambda: Start.MAIN)
+        self._pool = Pool(recipe, workers)
 
     def __enter__(self) -> Self:
         try:
-            for worker in self._at_work:
-                worker.start()
-            for worker in self._at_work:
-                worker.expect()
+            while self._pool.has_room:
+                self._pool.submit(0, None)
+            while self._pool.n_busy:
+                _require_start(self._pool.wait(_START_S))
         except BaseException:
-            self._end()
+            self._pool.close()
             raise
         return self
 
-    def __exit__(
-        self, _kind: type[BaseException] | None, _e: BaseException | None, _t: TracebackType | None
-    ) -> None:
-        self._end()
-
-    def _end(self) -> None:
-        for worker in self._at_work:
-            worker.end()
+    def __exit__(self, *_error: object) -> None:
+        self._pool.close()
 
     def run(self, tasks: list[Task], workers: int, ledger: Ledger, timeout_s: float | None) -> bool:
         """Run them all on some of the processes; False if the time was up before.
@@ -71,19 +65,24 @@ class Processes:
         Raises UsageError for what does not travel, before any is begun.
         """
         deadline = None if timeout_s is None else monotonic() + timeout_s
-        waiting = iter(enumerate([_pickled(number, task) for number, task in enumerate(tasks)]))
-        busy = {w.connection: w for w in self._at_work[:workers] if w.take(waiting, ledger)}
-        while busy:
+        waiting = deque(enumerate([_pickled(number, task) for number, task in enumerate(tasks)]))
+        while waiting or self._pool.n_busy:
+            while waiting and self._pool.has_room and self._pool.n_busy < workers:
+                self._begin(*waiting.popleft(), ledger)
             left_s = None if deadline is None else max(deadline - monotonic(), 0)
-            ready = connection.wait(list(busy), left_s)
-            if not ready:
+            if not (finished := self._pool.wait(left_s)):
                 return False
-            for one in ready:
-                worker = busy.pop(one)  # type: ignore[call-overload] # they are of `busy`
-                worker.answer(ledger)
-                if worker.take(waiting, ledger):
-                    busy[worker.connection] = worker
+            for number, answer, error in finished:
+                if error is None:
+                    ledger.ended(number, *pickle.loads(answer))  # noqa: S301 - our own process
+                else:
+                    ledger.ended(number, Done(FAILED, 0, 0, None, error=error))
         return True
+
+    def _begin(self, number: int, task: bytes, ledger: Ledger) -> None:
+        carrier: dict[str, str] = {}
+        _PROPAGATOR.inject(carrier, ledger.began(number, self._pool.next_worker))
+        self._pool.submit(number, (carrier, task))
 
 
 def _pickled(number: int, task: Task) -> bytes:
@@ -97,128 +96,49 @@ def _pickled(number: int, task: Task) -> bytes:
         ) from None
 
 
-class _Worker:
-    """A process at the other end of a pipe, and the task that it has."""
-
-    connection: Connection
-
-    def __init__(self, number: int, first: bytes) -> None:
-        self._number, self._first, self._task = number, first, -1
-        self._process: Any = None
-
-    def start(self) -> None:
-        context = get_context("spawn")
-        self.connection, theirs = context.Pipe()
-        self._process = context.Process(
-            target=serve, args=(theirs, self._first), name=f"w-{self._number}"
-        )
-        self._process.start()
-        theirs.close()  # so that its end is seen here
-
-    def expect(self) -> None:
-        """It is ready. Raises UsageError if it does not get there."""
-        try:
-            if self.connection.poll(_START_S) and self.connection.recv_bytes():
-                return
-        except (EOFError, OSError):
-            pass
+def _require_start(answers: list[Finished]) -> None:
+    if not answers or any(answer.error for answer in answers):
         raise UsageError(
             "a worker process did not start",
             "it loads the main program's file again: begin its work below "
             "`if __name__ == '__main__':`",
         )
 
-    def take(self, waiting: Any, ledger: Ledger) -> bool:
-        """Hand it the next task; False where there is none."""
-        self._task, task = next(waiting, (-1, b""))
-        if self._task < 0:
-            return False
-        carrier: dict[str, str] = {}
-        _PROPAGATOR.inject(carrier, ledger.began(self._task, self._number))
-        with suppress(OSError):  # it has died, which `answer` tells
-            self.connection.send((carrier, task))
-        return True
 
-    def answer(self, ledger: Ledger) -> None:
-        """Write down what it says, or that it died; another takes its place then."""
-        try:
-            done, told = pickle.loads(self.connection.recv_bytes())  # noqa: S301 - our own process
-            ledger.ended(self._task, Done(*done), told)
-        except (EOFError, OSError):
-            self._process.join()
-            code = self._process.exitcode
-            error = RuntimeError(f"the worker process ended during the task, exit status {code}")
-            ledger.ended(self._task, Done(FAILED, 0, 0, None, error=error))
-            self.end()
-            self.start()
-            self.expect()
-
-    def end(self) -> None:
-        """It is gone, whatever it was at."""
-        if self._process is not None:
-            self._process.terminate()
-            self._process.join()
-            self._process.close()
-            self._process = None
-            self.connection.close()
+def _describe_death(code: int) -> Exception:
+    return RuntimeError(f"the worker process ended during the task, exit status {code}")
 
 
 # -- in the process
 
 
-def serve(asked: Connection, first: bytes) -> None:
-    """Do one task after another, until the pipe's other end is closed."""
-    import signal
-
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # who started us decides what becomes of it
+def _prepare(first: bytes) -> Callable[[Job], bytes | None]:
     spans = None
     if isinstance(trace.get_tracer_provider(), trace.ProxyTracerProvider):
         spans = CarryingProvider()
         trace.set_tracer_provider(spans)
     with suppress(Exception):  # told when it is its turn
         pickle.loads(first)  # noqa: S301 - the caller's own
-    asked.send_bytes(b"ready")
-    for _ in count():
-        try:
-            carrier, task = asked.recv()
-        except EOFError:
-            return
-        token = attach(_PROPAGATOR.extract(carrier))
-        done = do(_Sent(task))
-        detach(token)
-        asked.send_bytes(_answer(done, spans.taken() if spans else ()))
+    return partial(_do, spans)
 
 
-class _Sent:
-    """A pickled task; that it cannot be loaded here is the task's failure."""
-
-    def __init__(self, task: bytes) -> None:
-        self._task = task
-
-    def __call__(self) -> Any:
-        return pickle.loads(self._task)()  # noqa: S301 - the caller's own
+def _do(spans: CarryingProvider | None, job: Job) -> bytes | None:
+    if job is None:
+        return None
+    carrier, task = job
+    token = attach(_PROPAGATOR.extract(carrier))
+    done = do(lambda: pickle.loads(task)())  # noqa: S301, PLW0108 - a failure to load is the task's
+    detach(token)
+    return _answer(done, spans.taken() if spans else ())
 
 
 def _answer(done: Done, told: Sequence[Any]) -> bytes:
     """The outcome as it travels; an error that cannot is told in words."""
     if done.error is not None:
-        done = done._replace(error=_travelling(done.error))
+        done = done._replace(error=make_portable(done.error))
     try:
-        return pickle.dumps((tuple(done), told))
+        return pickle.dumps((done, told))
     except Exception as error:  # noqa: BLE001 - whatever an object's own code raises
         kind = type(done.result).__name__
         why = TypeError(f"the result, a {kind}, cannot be sent back: {error}")
-        return pickle.dumps((tuple(done._replace(outcome=FAILED, result=None, error=why)), told))
-
-
-def _travelling(error: BaseException) -> BaseException:
-    """The same error with its traceback as a note, if it survives the way."""
-    lines = "".join(traceback.format_exception(error))
-    error.add_note(f"in a worker process:\n{lines}")
-    try:
-        pickle.loads(pickle.dumps(error))  # noqa: S301 - made a line above
-    except Exception:  # noqa: BLE001 - whatever its own code raises
-        other = RuntimeError(f"{type(error).__name__}: {error}")
-        other.add_note(f"in a worker process:\n{lines}")
-        return other
-    return error
+        return pickle.dumps((done._replace(outcome=FAILED, result=None, error=why), told))

@@ -39,7 +39,7 @@ from spanproof.scale.local.tasks import (
     save_work,
     unpickle,
 )
-from spanproof.scale.local.workers import OwnProcess, Pool, Workers
+from spanproof.scale.local.workers import OwnProcess, Workers
 from spanproof.version import VERSION
 
 _TERMINATED: Final = 143  # the status with which the command line ends after SIGTERM
@@ -100,7 +100,7 @@ class LocalEngine:
         self._n_stages, self._tidier = 0, Tidier()
         self._channels: dict[str, _Channel] = {}
         self._directory: Directory
-        self._pool: Pool
+        self._pool: OwnProcess | Workers
 
     def __enter__(self) -> Self:
         remove_stale_directories(self._parent)
@@ -239,7 +239,7 @@ class LocalEngine:
                 }
                 # After the last tasks, the driver needs the workers' memory for their results.
                 kept_bytes = self.task_bytes if len(waiting) >= self.n_workers > 1 else 0
-                self._pool.submit(Assignment(plan.prefix, number, inboxes, kept_bytes))
+                self._pool.submit(number, Assignment(plan.prefix, number, inboxes, kept_bytes))
 
         submit()
         for wanted in range(plan.n_tasks):
@@ -247,7 +247,7 @@ class LocalEngine:
                 if wanted in errors:
                     self._pool.cancel()
                     raise errors[wanted]
-                for number, error in self._pool.wait():
+                for number, _result, error in self._pool.wait():
                     if error is None:
                         finished.add(number)
                     else:

@@ -19,7 +19,7 @@ _ESTABLISHED, _LISTENING, _ACCEPTING = "01", "0A", "00010000"  # the last is a U
 _DATABASE_PORTS: Final = frozenset({5432, 6432, 3306, 1433, 1521, 27017, 6379, 9042, 26257})
 _DATABASE_URL: Final = r"(?:postgres|mysql|mariadb|mongodb|redis|sqlserver)\w*://[^/?]*:(\d{1,5})\b"
 _DATABASE_FILE: Final = r"\.(?:db|sqlite3?)$"
-_OWN_MODULE: Final = b"\0-m\0spanproof.serve."  # the live checks have a database too
+_OWN_MODULE: Final = b"\0-m\0spanproof."  # the live checks have a database too
 _INSPECTOR_PORT: Final = 9229
 _START_FIELD: Final = 19  # counted from the state, which follows the name
 

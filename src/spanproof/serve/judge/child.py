@@ -15,7 +15,7 @@ from contextlib import closing, suppress
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Final
 
-from spanproof.serve.children import ignore_keyboard
+from spanproof.guards.workers import ignore_keyboard
 
 if TYPE_CHECKING:
     from spanproof.serve.judge.messages import Message

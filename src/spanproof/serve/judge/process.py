@@ -16,7 +16,7 @@ from typing import IO, Final, cast
 import msgspec
 
 from spanproof.formats.store.directory import announce_damage
-from spanproof.serve.children import start_child
+from spanproof.guards.workers import start_child
 from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.faults.tables import require_known_version
 from spanproof.serve.judge.messages import (
@@ -160,7 +160,12 @@ class JudgeProcess:
         with self._lock:
             if self._stopping.is_set():
                 return "was stopped"
-            child = self._child = start_child(_COMMAND, is_urgent=self._options.is_watched)
+            child = self._child = start_child(
+                _COMMAND,
+                is_urgent=self._options.is_watched,
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+            )
             self._is_ready = False
         requests, answers = cast("IO[bytes]", child.stdin), cast("IO[bytes]", child.stdout)
         try:
