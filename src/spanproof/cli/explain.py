@@ -54,8 +54,10 @@ def answer_of(name: str | None, registry: Registry) -> Answer:
         for code in codes
     ]
     if len(codes) > 1:
-        width = max(map(len, codes))
-        lines = [f"{row['code']:<{width}}  {row['severity']:<7}  {row['title']}\n" for row in rows]
+        from spanproof.drawing.tables import table
+
+        cells = [(row["code"], f"{row['severity']:<7}", row["title"]) for row in rows]
+        lines = [f"{line}\n" for line in table(cells, "<", "")]
         return Answer({"text": lambda: "".join(lines), "json": lambda: {"codes": rows}})
     markdown = page(codes[0] if codes else name or "", registry)
 

@@ -16,14 +16,21 @@ _COLUMN_MIN: Final = 24  # a last column with less room goes on lines of its own
 _HANGING: Final = 4
 
 
-def table(rows: Sequence[Sequence[str]]) -> list[str]:
-    """Lines with every column but the last aligned to the right; the last as it is."""
-    widths = [max(map(len, column)) for column in zip(*(row[:-1] for row in rows), strict=True)]
-    lines = []
-    for row in rows:
-        cells = [cell.rjust(width) for cell, width in zip(row[:-1], widths, strict=True)]
-        lines.append(("  " + "  ".join([*cells, row[-1]])).rstrip())
-    return lines
+def table(rows: Sequence[Sequence[str]], align: str = ">", indent: str = "  ") -> list[str]:
+    """Lines with the cells in columns, of which the last stays as it is.
+
+    `align` has "<" (left) or ">" (right) for each column; its last sign holds for the rest.
+    """
+    widths = [max(map(_cells, column)) for column in zip(*(row[:-1] for row in rows), strict=True)]
+    sides = align.ljust(len(widths), align[-1])
+    return [
+        (indent + "  ".join([*map(_pad, row, widths, sides), row[-1]])).rstrip() for row in rows
+    ]
+
+
+def _pad(cell: str, width: int, side: str) -> str:
+    spaces = " " * (width - _cells(cell))
+    return cell + spaces if side == "<" else spaces + cell
 
 
 def more(n: int, what: str) -> list[str]:

@@ -16,6 +16,7 @@ from spanproof.execution.gaps import Gaps
 from spanproof.execution.records import Records
 from spanproof.execution.steps import Maker
 from spanproof.findings.durations import plural
+from spanproof.findings.lists import join_all, keep_first
 from spanproof.vocabulary import concurrency as names
 
 SEPARATE: Final = "if processes were recorded at once, give each its own service.instance.id"
@@ -100,9 +101,7 @@ class Losses:
 
 
 def _few(called: list[str]) -> str:
-    more = len(called) - _NAMED_MAX
-    shown = [*called[:_NAMED_MAX], *([f"{more:,} more"] if more > 0 else [])]
-    return " and ".join(filter(None, [", ".join(shown[:-1]), *shown[-1:]]))
+    return join_all(keep_first(called, _NAMED_MAX))
 
 
 def find_repeats(records: Records, make: Maker) -> Int64:

@@ -28,6 +28,7 @@ from spanproof.execution.ready import ready
 from spanproof.execution.records import Records
 from spanproof.execution.sections import matched
 from spanproof.execution.steps import UNNUMBERED, Maker, Space, Steps
+from spanproof.findings.lists import keep_first
 from spanproof.guards.budget import check_deadline
 from spanproof.table import views
 from spanproof.table.identity import Identity
@@ -255,8 +256,7 @@ def _contradiction(steps: Steps, threads: pa.StringArray) -> str:
             threads.to_pylist(), steps["op"].tolist(), steps["seq"].tolist(), strict=True
         )
     ]
-    more = [f"{len(shown) - _SHOWN} more"] if len(shown) > _SHOWN else []
-    return "their sequence numbers order them in a cycle: " + ", ".join([*shown[:_SHOWN], *more])
+    return "their sequence numbers order them in a cycle: " + ", ".join(keep_first(shown, _SHOWN))
 
 
 _OPERANDS: Final = np.array([OPERAND[op] for op in Op], np.uint8)

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
+from spanproof.drawing import tables
 from spanproof.experiments.story import story
 from spanproof.experiments.trials import Run
 from spanproof.experiments.verdicts import judged
@@ -231,5 +232,4 @@ class Sweep:
 
 
 def table(rows: Sequence[Sequence[str]]) -> str:
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return "".join("  ".join(map(str.ljust, row, widths)).rstrip() + "\n" for row in rows)
+    return "".join(f"{line}\n" for line in tables.table(rows, "<", ""))

@@ -11,6 +11,7 @@ from spanproof.findings.durations import plural
 from spanproof.findings.fixes import Fix
 from spanproof.findings.frames import CodeFrame, ShownFrame
 from spanproof.findings.harm import Harm, Impact, Severity
+from spanproof.findings.lists import join_first
 from spanproof.findings.printable import label, printable
 from spanproof.findings.rates import Rate
 from spanproof.findings.spans import SourceLine, SpanLine
@@ -189,8 +190,7 @@ def hash_names(code: str, names: str) -> str:
 
 def name_tests(tests: Sequence[str], n_max: int = 1) -> str:
     """ "test_a, test_b and 38 more"."""
-    n_more = len(tests) - n_max
-    return ", ".join(map(printable, tests[:n_max])) + f" and {n_more:,} more" * (n_more > 0)
+    return join_first([*map(printable, tests)], n_max)
 
 
 def describe_tests(tests: Sequence[str]) -> str:

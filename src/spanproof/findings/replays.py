@@ -9,6 +9,8 @@ from typing import Final, Literal
 
 from msgspec import Struct, json, to_builtins
 
+from spanproof.findings.lists import join_first
+
 SPAN: Final = "spanproof.replay"  # it has no parent, but must not count as a request
 RECORD: Final = "spanproof.replay.record"
 FORMAT: Final = 1  # raise it for a change that an older version would misread
@@ -112,10 +114,8 @@ def describe_skip(routes: list[str], extent: Extent, reason: str) -> str:
         return reason
     if len(routes) == 1:
         return f"{routes[0]} {'were' if extent == 'pair' else 'was'} {_SKIPPED[extent]}: {reason}"
-    n_more = len(routes) - _NAMED_MAX
-    more = f" and {n_more:,} more" if n_more > 0 else ""
     what = f"{len(routes):,} {'pairs' if extent == 'pair' else 'routes'} were {_SKIPPED[extent]}"
-    return f"{what}: {reason}. They are {', '.join(routes[:_NAMED_MAX])}{more}"
+    return f"{what}: {reason}. They are {join_first(routes, _NAMED_MAX)}"
 
 
 def encode_record(record: Record) -> str:

@@ -8,6 +8,7 @@ from itertools import accumulate
 from typing import Final, TypeVar
 
 from spanproof.findings.durations import moment, plural, roughly
+from spanproof.findings.lists import join_first
 from spanproof.mcp.answers import Answer, measure_lines
 from spanproof.mcp.sources import Matches
 from spanproof.mcp.spans import write_value
@@ -91,8 +92,7 @@ def _describe_hit(hit: Hit) -> Iterator[str]:
         failed = f" ({summary.n_errors:,} failed)" * bool(summary.n_errors)
         facts.append(f"{'at least ' * summary.is_partial}{plural(summary.n_spans, 'span')}{failed}")
     if hit.findings:
-        more = f" and {len(hit.findings) - _FINDINGS_MAX} more" * bool(hit.findings[_FINDINGS_MAX:])
-        facts.append(f"findings {', '.join(hit.findings[:_FINDINGS_MAX])}{more}")
+        facts.append(f"findings {join_first(hit.findings, _FINDINGS_MAX)}")
     yield f"trace {hit.trace_id}: {'; '.join(facts)}"
     if not is_root:
         yield f"  span {hit.span_id}: {span}"

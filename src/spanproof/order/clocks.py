@@ -25,6 +25,7 @@ from spanproof.order.devices import (
     visitors,
 )
 from spanproof.order.hosts import Host, list_hosts, pair_hosts
+from spanproof.table.disjoint_sets import DisjointSets
 from spanproof.table.identity import Identity
 from spanproof.table.part import Survey
 from spanproof.table.resources import same_resource
@@ -279,29 +280,21 @@ def _number_hosts(clocks: Clocks, ranks: _Ranks, hosts: Iterable[Host]) -> Int64
 
 def _merged(clocks: Clocks, pairs: Integers, *, first_named: bool = False) -> Clocks:
     """Domains joined by pairs are one: the lowest number of them names it (of devices, the best
-    name), or with `first_named` the first of a pair. Union by number, path halving."""
+    name), or with `first_named` the first of a pair."""
     if not pairs.size:
         return clocks
     names = clocks.names
-    root = list(range(len(names)))
-
-    def find(number: int) -> int:
-        while root[number] != number:
-            root[number] = root[root[number]]
-            number = root[number]
-        return number
-
-    title = list(names)
+    sets, title = DisjointSets[int](), list(names)
     for a, b in pairs.tolist():
-        low, high = sorted((find(a), find(b)))
+        low, high = sorted((sets.find(a), sets.find(b)))
         if low != high:
-            named = title[find(a)]
-            root[high] = low
+            named = title[sets.find(a)]
+            sets.join(low, high)
             if first_named:
                 title[low] = named
             elif clocks.device[low]:
                 title[low] = min(title[low], title[high], key=rank_visitor)
-    roots = [find(number) for number in range(len(names))]
+    roots = [sets.find(number) for number in range(len(names))]
     kept = sorted(set(roots))
     renumber = {old: new for new, old in enumerate(kept)}
     codes = np.array([renumber[old] for old in roots], np.int32)

@@ -14,6 +14,7 @@ from functools import cached_property
 import numpy as np
 
 from spanproof.arrays import Int32, Mask
+from spanproof.table.components import find_strong, find_weak
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -130,17 +131,6 @@ def sorted_edges(n: int, cause: Int32, effect: Int32) -> tuple[Int32, Int32]:
     return indptr[:-1], target
 
 
-def knots_of(indptr: Int32, target: Int32) -> Int32:
-    """int32[n]: strongly connected component of each point. O(n + m)."""
-    from spanproof.kernels.components import strong_components
-
-    n = indptr.size - 1
-    member = np.full(n, -1, np.int32)
-    scratch = [np.zeros(n, np.int32) for _ in range(2)]
-    strong_components(indptr, target, member, *scratch, np.zeros(3 * n, np.int32))
-    return member
-
-
 def graph_of(n: int, cause: Int32, effect: Int32) -> Graph:
     """Number the points 0 to n−1 with these edges. O(n + m)."""
     from spanproof.kernels.event_graph import incoming
@@ -149,7 +139,7 @@ def graph_of(n: int, cause: Int32, effect: Int32) -> Graph:
     sequence = topological(indptr, target, forward=True)
     member, knots = None, sequence.size < n
     if knots:
-        member = knots_of(indptr, target)
+        member = find_strong(indptr, target)
         n = int(member.max()) + 1
         cause, effect = member[cause], member[effect]
         apart = cause != effect
@@ -175,10 +165,7 @@ def topological(indptr: Int32, target: Int32, *, forward: bool) -> Int32:
 
 def _by_component(sequence: Int32, cause: Int32, effect: Int32) -> tuple[Int32, Int32]:
     """(nodes by weakly connected component, in each as before; where each begins)."""
-    from spanproof.kernels.closure import weak_components
-
-    root = np.empty(sequence.size, np.int32)
-    weak_components(cause, effect, root)
+    root = find_weak(sequence.size, cause, effect)
     size = np.bincount(root, minlength=sequence.size)
     bounds = np.concatenate([[0], np.cumsum(size[size > 0])]).astype(np.int32)
     if bounds.size <= 2:

@@ -17,6 +17,7 @@ from spanproof.order.relations import Relation
 from spanproof.order.tracing import traced
 from spanproof.order.vouched import NOTHING, Vouched
 from spanproof.table import Table
+from spanproof.table.components import find_strong
 from spanproof.table.facts import has_start, parent_cycles
 from spanproof.table.grouping import Groups
 from spanproof.table.identity import Identity, identify
@@ -128,16 +129,10 @@ class Order:
     @cached_property
     def components(self) -> Int32:
         """int32[n]: the strongly connected component of each row, using only causal edges."""
-        n = len(self.table)
         if not any(len(e) for e in self.edges if e.relation is not Relation.PARENT):
             return self._parent_components
-        from spanproof.kernels.components import strong_components
-
         indptr, target, _kind = self.successors(CAUSAL)
-        component = np.full(n, -1, np.int32)
-        scratch = [np.zeros(n, np.int32) for _ in range(2)]
-        strong_components(indptr, target, component, *scratch, np.zeros(3 * n, np.int32))
-        return component
+        return find_strong(indptr, target)
 
     @property
     def _parent_components(self) -> Int32:

@@ -15,6 +15,7 @@ import numpy as np
 from spanproof.arrays import Int32, Int64, Mask, distinct
 from spanproof.order.order import Order
 from spanproof.order.relations import Relation
+from spanproof.table.components import find_weak
 from spanproof.table.indexing import mask_of, take
 
 BUDGET: Final = 4 * 10**9  # steps; a step costs about a nanosecond
@@ -45,7 +46,7 @@ def reversed_pairs(
     is_doubtful |= ~(take(order.timed, cause) & take(order.timed, effect))
     if not link_cause.size and not is_doubtful.any():
         return 0, True
-    root = _weak(n, cause, effect)
+    root = find_weak(n, cause, effect)
     # Elsewhere starts rise along every edge, and so along every path.
     may_count = take(mask_of(root[effect[is_doubtful]], n), root)
     linked = distinct(root[link_effect])
@@ -61,14 +62,6 @@ def reversed_pairs(
     if not exact:
         pairs += _reversed_links(order, parent, link_cause, link_effect, ~counted)
     return pairs, exact
-
-
-def _weak(n: int, cause: Int32, effect: Int32) -> Int32:
-    from spanproof.kernels.closure import weak_components
-
-    root = np.zeros(n, np.int32)
-    weak_components(cause, effect, root)
-    return root
 
 
 def forest(parent: Int32, among: Mask) -> tuple[Int32, Int32, Int32]:

@@ -19,6 +19,8 @@ from spanproof.execution.numbering import dense
 from spanproof.execution.records import Records
 from spanproof.execution.restarts import NO_PAUSE, measure_pauses
 from spanproof.order.clocks import Clocks
+from spanproof.table.components import find_weak
+from spanproof.table.disjoint_sets import DisjointSets
 from spanproof.table.grouping import Groups
 from spanproof.table.identity import Identity
 from spanproof.table.indexing import rows_where, take
@@ -112,8 +114,6 @@ def _neighbours(order: Int64, where: np.ndarray) -> Int64:
 
 def _connect(identity: Identity, records: Records, life: Int32, pairs: Int64) -> Int32:
     """int32[spans]: a number for what these pairs, traces, links and ids of runs join."""
-    from spanproof.kernels.closure import weak_components
-
     run = _number([None, *(each.run or each.simulation for each in records.lives)])[1:]
     links = np.stack([identity.table.numbers("links", "parent_id"), identity.target])
     edges, rows = [pairs, links[:, identity.target >= 0]], np.arange(life.size, dtype=np.int32)
@@ -122,8 +122,7 @@ def _connect(identity: Identity, records: Records, life: Int32, pairs: Int64) ->
             example = np.zeros(int(key.max()) + 1, np.int32)
             example[key] = rows
             edges.append(np.stack([take(example, take(key, having)), having]))
-    root = np.empty(life.size, np.int32)
-    weak_components(*np.hstack(edges, dtype=np.int32), root)
+    root = find_weak(life.size, *np.hstack(edges, dtype=np.int32))
     return take(np.cumsum(root == rows, dtype=np.int32) - 1, root)
 
 
@@ -147,7 +146,7 @@ class _Groups:
     """Disjoint sets of parts, each with the generations that it has of each slot, as bits."""
 
     def __init__(self, n: int) -> None:
-        self.n, self._above = n, list(range(n))
+        self.n, self._sets = n, DisjointSets[int]()
         self._held: list[dict[int, int]] = [{} for _ in range(n)]
 
     def add(self, part: int, slot: int, generation: int, simulation: int) -> None:
@@ -161,23 +160,16 @@ class _Groups:
         at = np.flatnonzero((pause != NO_PAUSE) & (parts != np.roll(parts, 1)))
         at = at[np.argsort(pause[at], kind="stable")]
         for before, after in zip(parts[at - 1].tolist(), parts[at].tolist(), strict=True):
-            if (small := self._find(before)) == (large := self._find(after)):
+            if (small := self._sets.find(before)) == (large := self._sets.find(after)):
                 continue
             if len(self._held[small]) > len(self._held[large]):
                 small, large = large, small
             few, many = self._held[small], self._held[large]
             if few == many:  # as for most traces, which one process makes
-                self._above[small] = large
+                self._sets.join(large, small)
             elif all(own & many.get(slot, own) for slot, own in few.items()):
-                self._above[small] = large
+                self._sets.join(large, small)
                 many.update({slot: own | many.get(slot, 0) for slot, own in few.items()})
 
     def roots(self) -> Int64:
-        return np.array([self._find(part) for part in range(self.n)], np.int64)
-
-    def _find(self, part: int) -> int:
-        above = self._above
-        while above[part] != part:
-            above[part] = above[above[part]]
-            part = above[part]
-        return part
+        return np.array([self._sets.find(part) for part in range(self.n)], np.int64)

@@ -17,11 +17,12 @@ import numpy as np
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.errors import LimitError
 from spanproof.order.edges import Edges
-from spanproof.order.graph import Graph, graph_of, knots_of, sorted_edges
+from spanproof.order.graph import Graph, graph_of, sorted_edges
 from spanproof.order.pairs import forest
 from spanproof.order.points import Points
 from spanproof.order.relations import Relation
 from spanproof.order.structure import counted
+from spanproof.table.components import find_strong
 from spanproof.table.facts import parent_cycles
 from spanproof.table.identity import Identity
 
@@ -223,7 +224,7 @@ def _rings(source: Int32, target: Int32) -> Mask:
     a = numbers[: source.size].astype(np.int32)
     b = numbers[source.size :].astype(np.int32)
     indptr, ordered = sorted_edges(int(names.size), a, b)
-    member = knots_of(indptr, ordered)
+    member = find_strong(indptr, ordered)
     return member[a] == member[b]
 
 

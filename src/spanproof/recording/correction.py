@@ -10,6 +10,7 @@ import numpy as np
 
 from spanproof.errors import TraceError
 from spanproof.findings.durations import compared, duration, plural
+from spanproof.findings.lists import join_first
 from spanproof.findings.printable import printable
 from spanproof.order.resolution import MILLISECOND_NS
 from spanproof.order.skew import Domain, Skew, corrected
@@ -72,8 +73,7 @@ def _told(skew: Skew) -> Iterator[str]:
             "spanproof skew lists them"
         )
     if stay:
-        more = f" and {len(stay) - _CLOCKS_TOLD:,} others" if len(stay) > _CLOCKS_TOLD else ""
-        yield f"not corrected: no offset fits {', '.join(stay[:_CLOCKS_TOLD])}{more}"
+        yield f"not corrected: no offset fits {join_first(stay, _CLOCKS_TOLD, '{:,} others')}"
 
 
 def _moved(domain: Domain, reference: str) -> str:

@@ -13,6 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.drawing.styles import SEVERITY_STYLE, VERDICT_STYLE
+from spanproof.drawing.tables import table
 from spanproof.findings import Severity, Verdict
 from spanproof.findings.durations import count, plural
 from spanproof.findings.printable import label, printable, words
@@ -274,11 +275,8 @@ def inputs(read: Iterable[Input]) -> str:
         if not one.format:
             continue
         facts = {name: value for name, value in one.facts.items() if value != 0}
-        width = max(map(len, facts), default=0)
-        for name, value in facts.items():
-            lines.append(
-                f"  {name:<{width}}  {words(value) if type(value) is list else count(value)}"
-            )
+        values = (words(value) if type(value) is list else count(value) for value in facts.values())
+        lines += table([*zip(facts, values, strict=True)], "<")
     return "\n".join(lines) + "\n"
 
 

@@ -28,6 +28,7 @@ from spanproof.findings import ROWS_MAX, Code, Finding
 from spanproof.findings.cases import CaseColumns, Cases, add_cases
 from spanproof.findings.durations import plural
 from spanproof.findings.harm import Harm, Impact
+from spanproof.findings.lists import keep_first
 from spanproof.findings.rates import Entered, Route, unite_counts
 from spanproof.findings.spans import SourceLine
 from spanproof.findings.templates import CASES, COST_NS, SPANS, Sums, Template
@@ -214,9 +215,8 @@ def join_routes(
         if len(totals) > 1:
             totals.sort(key=lambda total: total.rank, reverse=True)
             routes = [*dict.fromkeys(total.worst.route for total in totals)]
-            if (n_routes := len(routes)) > _ROUTES_MAX:
-                routes[_ROUTES_MAX:] = [f"{n_routes - _ROUTES_MAX:,} more"]
-            detail = f"It occurs in {plural(n_routes, 'route')}: {', '.join(routes)}."
+            named = ", ".join(keep_first(routes, _ROUTES_MAX))
+            detail = f"It occurs in {plural(len(routes), 'route')}: {named}."
             series = tuple(map(describe, totals))
             finding = join_series(finding, series, detail)
         yield finding

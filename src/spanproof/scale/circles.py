@@ -22,6 +22,7 @@ from spanproof.recording.steps import Columns
 from spanproof.scale.engine import Engine, Stage, Task
 from spanproof.scale.fragments import receive_rows, send_rows
 from spanproof.scale.routing import Router
+from spanproof.table.components import find_strong
 from spanproof.table.hashes import hash_columns, id_words
 from spanproof.table.identity import Identity
 
@@ -130,10 +131,6 @@ def _find_paths(n: int, cause: Int32, effect: Int32, entries: Integers, exits: I
 
 def _find_cycles(n: int, cause: Integers, effect: Integers) -> Int64:
     """For each node its strong component, or −1 if it is alone in that."""
-    from spanproof.kernels.components import strong_components
-
     indptr, target, _kind = adjacency(n, [Edges.sure(Relation.LINK, cause, effect)])
-    component = np.full(n, -1, np.int32)
-    scratch = (np.zeros(size, np.int32) for size in (n, n, 3 * n))
-    strong_components(indptr, target, component, *scratch)
+    component = find_strong(indptr, target)
     return np.where(np.bincount(component)[component] > 1, component, -1).astype(np.int64)

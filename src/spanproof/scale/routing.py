@@ -15,6 +15,7 @@ from spanproof.arrays import Int64, distinct
 from spanproof.scale.engine import Engine, Stage, Task
 from spanproof.scale.fragments import join_tables, receive_rows, send_rows
 from spanproof.table import Table
+from spanproof.table.components import find_weak
 from spanproof.table.hashes import hash_columns, id_words
 
 _HALVES: Final = {"high": "<i8", "low": "<i8"}
@@ -37,8 +38,6 @@ class Router(NamedTuple):
 
 def find_aliases(engine: Engine, router: Router, channel: str) -> Router:
     """With aliases for the ids among the channel's spans that equal the high half of another."""
-    from spanproof.kernels.closure import weak_components
-
     halves, n = f"halves of {channel}", router.n_parts
     send = partial(_send_halves, router, channel, halves)
     for _ in engine.run(Stage("looking for cut trace ids", n, send, (channel,))):
@@ -48,9 +47,7 @@ def find_aliases(engine: Engine, router: Router, channel: str) -> Router:
     engine.discard(halves)
     words, number = np.unique(pairs, return_inverse=True)
     high, low = number.reshape(2, -1).astype(np.int32)
-    root = np.zeros(words.size, np.int32)
-    weak_components(high, low, root)
-    return Router(n, words, words[root])
+    return Router(n, words, words[find_weak(words.size, high, low)])
 
 
 def _send_halves(router: Router, channel: str, halves: str, task: Task) -> None:

@@ -11,9 +11,9 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from spanproof.kernels.components import strong_components
 from spanproof.kernels.protocol_cycles import first_fair, reach
 from spanproof.simulation.rows import Numbers
+from spanproof.table.components import find_strong
 
 Edges = dict[int, list[tuple[int, int]]]
 
@@ -35,8 +35,7 @@ def lasso(graph: Graph, is_open: NDArray[np.bool_]) -> tuple[list[int], list[int
     order, entry = np.empty(n, np.int32), np.full(n, -1, np.int32)
     order = order[: reach(offsets, targets, is_open, order, entry)]
     is_kept = (moves >= n_faults) & (targets >= 0) & is_open[targets]
-    labels, scratch = np.full(n, -1, np.int32), (np.zeros(size, np.int32) for size in (n, n, 3 * n))
-    strong_components(offsets, np.where(is_kept, targets, sources), labels, *scratch)
+    labels = find_strong(offsets, np.where(is_kept, targets, sources))
     nearest = np.full(n, n, np.int32)
     np.minimum.at(nearest, labels[order], np.arange(order.size, dtype=np.int32))
     grouped = order[np.argsort(nearest[labels[order]], kind="stable")]

@@ -16,6 +16,7 @@ import numpy as np
 from spanproof.arrays import Int64, Mask
 from spanproof.errors import UsageError, suggestion
 from spanproof.findings.durations import moment, plural
+from spanproof.findings.lists import keep_first
 from spanproof.findings.printable import printable
 from spanproof.formats.filter import Condition, Filter
 from spanproof.formats.reading import Reading, Unsettled, count_signals
@@ -218,7 +219,7 @@ def advise(condition: Condition, survey: Survey) -> str:
         (condition.operations, survey.operations, "span names"),
     ):
         if wanted and known and set(wanted).isdisjoint(known):
-            listed = ", ".join(known[:10]) + (", …" if known[10:] else "")
+            listed = ", ".join(keep_first(known, 10, "…"))
             hint = suggestion(wanted[0], known, f"the {noun} are {listed}", quoted=True)
             return printable(hint, 500)
     if not condition.has_times:

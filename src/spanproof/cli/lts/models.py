@@ -22,6 +22,8 @@ def parser() -> argparse.ArgumentParser:
 def run(args: argparse.Namespace) -> int:
     from importlib.resources import files
 
+    from spanproof.drawing.tables import table
+
     folder = files("spanproof.topics.processes") / "models"
     texts = {file.name: file.read_text("utf-8") for file in sorted(folder.iterdir(), key=str)}
     if args.name and args.name not in texts:
@@ -29,9 +31,8 @@ def run(args: argparse.Namespace) -> int:
         raise UsageError(f"unknown model {args.name!r}", hint)
     titles = {name: text.splitlines()[0].lstrip("-*# ") for name, text in texts.items()}
     rows = {name: {"name": name, "description": title} for name, title in titles.items()}
-    width = max(map(len, texts))
     forms: Forms = {
-        "text": lambda: as_text(f"{name:<{width}}  {title}" for name, title in titles.items()),
+        "text": lambda: as_text(table([*titles.items()], "<", "")),
         "json": lambda: {"models": list(rows.values())},
     }
     if args.name:

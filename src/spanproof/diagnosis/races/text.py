@@ -15,6 +15,7 @@ from spanproof.diagnosis.races.fixes import advise, plan_trial
 from spanproof.diagnosis.races.funnels import skip_wrappers
 from spanproof.diagnosis.races.kinds import Cause, Kind, add_loading, has_same_rows
 from spanproof.diagnosis.races.lines import Lines, is_call_of_helper
+from spanproof.drawing.tables import table
 from spanproof.findings.printable import printable
 from spanproof.findings.races import count_hidden, name_copy
 from spanproof.probe.files import find_installed
@@ -100,7 +101,8 @@ def _list_steps(race: Race, cause: Cause) -> list[str]:
         rows.append([step.worker, what, *_quote(place)])
         if is_call_of_helper(place, step) and (step is cause.read or step is cause.write):
             rows.append(["", "  sent by", *_quote(step.place)])
-    return [*_align(rows), f"  ({count_hidden(n_hidden)})"] if n_hidden else _align(rows)
+    lines = table(rows, "<")
+    return [*lines, f"  ({count_hidden(n_hidden)})"] if n_hidden else lines
 
 
 def _quote(frame: Frame) -> tuple[str, str]:
@@ -132,7 +134,7 @@ def _compare(race: Race) -> list[str]:
     rows += _list_answers(outcomes)
     if not any(fact.before for fact in shown):
         rows = [[label, *after] for label, _before, *after in rows]
-    lines = _align(rows)
+    lines = table(rows, "<")
     if n_more := len(facts) - len(shown):
         lines.append(f"  (and {n_more} more)")
     if any(fact.is_masked for fact in facts):
@@ -153,8 +155,3 @@ def _list_answers(outcomes: list[Outcome]) -> Iterator[list[str]]:
         is_request = any(ending.kind == model.RESPONSE for ending in answers[0].endings)
         if is_request or len({answer.visible for answer in answers}) > 1:
             yield [name, "", *(answer.describe() for answer in answers)]
-
-
-def _align(rows: list[list[str]]) -> list[str]:
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return [("  " + "  ".join(map(str.ljust, row, widths))).rstrip() for row in rows]

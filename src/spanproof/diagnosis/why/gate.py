@@ -26,6 +26,7 @@ from spanproof.diagnosis.why.summary import SUSPECTS_MAX
 from spanproof.diagnosis.why.suspects import describe_example
 from spanproof.diagnosis.why.telemetry import Division, Telemetry
 from spanproof.findings.durations import plural, unread
+from spanproof.findings.lists import keep_first
 
 _FAR_FACTOR: Final = 1.5
 _NAMED_MAX: Final = 3
@@ -138,7 +139,7 @@ def _list_caveats(routes: list[RouteRequests], common: list[RouteRequests]) -> I
         ("now", [route.name for route in routes if not route.during.size]),
     ):
         if names:
-            listed = ", ".join(names[:_NAMED_MAX]) + (", …" if len(names) > _NAMED_MAX else "")
+            listed = ", ".join(keep_first(names, _NAMED_MAX, "…"))
             routes_named = f"{plural(len(names), 'route')} ({listed})"
             yield f"not compared, since no request was made or succeeded {side}: {routes_named}"
 

@@ -18,6 +18,7 @@ from spanproof.diagnosis.why.holders import Holds, Resource, find_holder, list_s
 from spanproof.diagnosis.why.model import Kind
 from spanproof.diagnosis.why.overlaps import Waits
 from spanproof.findings.durations import roughly
+from spanproof.findings.lists import join_first
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.vocabulary.otlp import SpanKind
 
@@ -175,8 +176,7 @@ def _name_callers(split: Split, rows: Int32) -> str:
         n_active = np.count_nonzero(scene.places.service_of(rows_where(active)) == service)
         name = scene.places.instances[instance].name if instance >= 0 and n_active > 1 else None
         names.append(name or scene.places.services[service])
-    more = f" and {len(names) - _NAMES_MAX:,} more" if len(names) > _NAMES_MAX else ""
-    return ", ".join(sorted(names)[:_NAMES_MAX]) + more
+    return join_first(sorted(names), _NAMES_MAX)
 
 
 def _find_load(split: Split, system: str, rows: Int32, change: Change) -> Change | None:

@@ -21,6 +21,7 @@ from spanproof.order.edges import dated_back, link_edges, linked_early
 from spanproof.order.recorded import find_waiting_clients, followers
 from spanproof.order.relations import DEFINITE, EDGE_KINDS, Relation
 from spanproof.table import Table
+from spanproof.table.components import find_strong
 from spanproof.table.facts import latest_ns, parent_cycles, started
 from spanproof.table.identity import MISSING, Identity
 from spanproof.table.indexing import mask_of, rows_where, take
@@ -298,8 +299,6 @@ def _circles(identity: Identity) -> Int32 | None:
     owner = identity.table.numbers("links", "parent_id")[there]
     if not there.size or not (count or _may_circle(identity, owner, target[there])):
         return cycle if count else None
-    from spanproof.kernels.components import strong_components
-
     # A row's successors here are its causes: its parent, then its links' targets, which
     # stand by owner already.
     n, child = len(identity.table), np.flatnonzero(identity.parent >= 0)
@@ -309,14 +308,10 @@ def _circles(identity: Identity) -> Int32 | None:
     causes = np.empty(int(indptr[-1]), np.int32)
     causes[indptr[child]] = identity.parent[child]
     causes[np.arange(owner.size) + above[owner + 1]] = target[there]
-    component = np.full(n, -1, np.int32)
-    scratch = [np.zeros(n, np.int32) for _ in range(2)]
-    count = strong_components(
-        indptr.astype(np.int32), causes, component, *scratch, np.zeros(3 * n, np.int32)
-    )
-    if count == n:
+    component = find_strong(indptr.astype(np.int32), causes)
+    size = np.bincount(component)
+    if size.size == n:
         return None
-    size = np.bincount(component, minlength=count)
     return np.where(size[component] > 1, component, -1).astype(np.int32)
 
 

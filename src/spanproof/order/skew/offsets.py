@@ -19,6 +19,7 @@ from spanproof.arrays import Bytes, Int32, Int64, Integers, Mask
 from spanproof.errors import LimitError
 from spanproof.order.skew.answer import Interval
 from spanproof.order.skew.constraints import Constraints
+from spanproof.table.components import find_weak
 
 BUDGET: Final = 4 * 10**9  # edges looked at: some seconds
 _DENSE: Final = 2**22  # pairs of domains for which a table is kept
@@ -72,7 +73,7 @@ def graph_among(
     key = source.astype(np.int64) * n + target
     best = tightest(key, slack, n * n)
     source, target = source[best], target[best]
-    component = _components(source, target, n)
+    component = np.unique(find_weak(n, source, target), return_inverse=True)[1].astype(np.int32)
     order = np.lexsort((target, source, component[source]))
     best, source, target = best[order], source[order], target[order]
     n_components = int(component.max(initial=-1)) + 1
@@ -99,16 +100,6 @@ def tightest(key: Integers, slack: Integers, n_keys: int) -> Int64:
     first = np.full(n_keys, -1, np.int64)
     first[key[best[::-1]]] = best[::-1]
     return first[first >= 0]
-
-
-def _components(source: Integers, target: Integers, n: int) -> Int32:
-    from spanproof.kernels.closure import weak_components
-
-    root = np.zeros(n, np.int32)
-    weak_components(
-        np.ascontiguousarray(source, np.int32), np.ascontiguousarray(target, np.int32), root
-    )
-    return np.unique(root, return_inverse=True)[1].astype(np.int32)
 
 
 @dataclass(frozen=True, eq=False, repr=False)

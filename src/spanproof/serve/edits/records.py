@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from msgspec import Struct
 
 from spanproof.findings.faults import NamedFinding
+from spanproof.findings.lists import join_first
 from spanproof.page.documents.findings import Change
 
 _NAMED_MAX: Final = 3
@@ -220,5 +221,4 @@ def _describe_fixes(routes: Mapping[str, RouteState]) -> str:
 
 
 def _name_some(routes: list[str]) -> str:
-    named, n_more = ", ".join(routes[:_NAMED_MAX]), len(routes) - _NAMED_MAX
-    return f"{named} and {n_more:,} more" if n_more > 0 else named
+    return join_first(routes, _NAMED_MAX)

@@ -13,6 +13,7 @@ from typing import Final, Literal, NamedTuple, get_args
 import msgspec
 
 from spanproof.findings.durations import plural
+from spanproof.findings.lists import join_first
 from spanproof.findings.printable import printable
 from spanproof.page.documents.findings import Change, State
 from spanproof.report.known import BaselineEntry
@@ -65,8 +66,7 @@ class Exposure(msgspec.Struct, frozen=True):
 
     def name_requests(self) -> str:
         names = [*dict.fromkeys(printable(each[-1]) for each in self.endpoints)]
-        more = plural(len(names) - _NAMED_MAX, "more endpoint")
-        return ", ".join(names[:_NAMED_MAX]) + f" and {more}" * (len(names) > _NAMED_MAX)
+        return join_first(names, _NAMED_MAX, plural(len(names) - _NAMED_MAX, "more endpoint"))
 
 
 class Watch(msgspec.Struct, frozen=True):

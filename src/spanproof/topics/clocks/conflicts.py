@@ -11,6 +11,7 @@ from spanproof.arrays import Integers
 from spanproof.findings import Finding, Harm
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.harm import Impact
+from spanproof.findings.lists import keep_first
 from spanproof.findings.templates import CASES, Sums, Template
 from spanproof.order.clocks import of_one_process
 from spanproof.order.relations import DEFINITE, Relation
@@ -190,8 +191,7 @@ def _linked_later(scene: Scene, rows: Integers) -> Finding:
 def shared(scene: Scene, conflict: Conflict, rows: Integers) -> Finding:
     """Names that are not one clock each. `rows` are violated; distrusted names have no proof."""
     names = [scene.clocks.names[domain] for domain in conflict.domains]
-    shown = [*names[:_NAMED_MAX], "others"] if len(names) > _NAMED_MAX else names
-    who = sentences.either(shown)
+    who = sentences.either(keep_first(names, _NAMED_MAX, "others"))
     if conflict.cycle is not None:
         edges = list(conflict.cycle.constraints)
     else:

@@ -9,6 +9,7 @@ import numpy as np
 from spanproof.arrays import Integers, distinct
 from spanproof.findings import Finding
 from spanproof.findings.durations import compared, duration, plural
+from spanproof.findings.lists import join_all, keep_first
 from spanproof.findings.templates import CASES, Sums, Template
 from spanproof.order.resolution import SECOND_NS, from_script
 from spanproof.order.skew import Interval
@@ -197,9 +198,9 @@ def adjusted(scene: Scene, moved: Moved) -> Finding:
     rows, by = moved.rows, np.abs(moved.by_ns)
     _services, first = np.unique(scene.found.identity.service[rows], return_index=True)
     services = sorted(scene.service(int(row)) for row in rows[first])
-    shown = [*services[:_NAMED_MAX], "others"] if len(services) > _NAMED_MAX else services
+    shown = keep_first(services, _NAMED_MAX, "others")
     n, n_unknown = moved.n_spans, moved.n_unknown
-    message = f"{moved.tool} moved {plural(n, 'span')} of {sentences.listed(shown)}"
+    message = f"{moved.tool} moved {plural(n, 'span')} of {join_all(shown)}"
     if by.any():
         message += f", by {'up to ' * (n > 1)}{duration(int(by.max()))}"
     detail = "The clock check uses the times from before that correction."

@@ -13,6 +13,7 @@ from typing import Any, Final, NamedTuple
 from rich.cells import cell_len, set_cell_size
 
 from spanproof.drawing.json_text import written
+from spanproof.drawing.tables import table
 from spanproof.findings import Verdict
 from spanproof.findings.durations import duration, moment, plural
 from spanproof.findings.printable import label, printable
@@ -200,22 +201,15 @@ def _table(report: SkewReport, width: int, *, every: bool) -> Iterator[str]:
         ]
         for domain in shown
     ]
-    widths = [max(map(len, column)) for column in zip(head, *rows, strict=True)]
     names = [set_cell_size(n, _NAME_MAX - 1) + "…" if cell_len(n) > _NAME_MAX else n
              for n in (printable(domain.name) for domain in shown)]  # fmt: skip
-    named = max(map(cell_len, ["clock", *names]))
-    axis = axis_of([domain.offset_ns for domain in shown])
-    room = max(width - named - sum(widths) - 2 * len(widths) - 2, _BAR_MIN)
-    yield _row("clock", named, head, widths, axis.head(room))
-    for name, row, domain in zip(names, rows, shown, strict=True):
-        yield _row(name, named, row, widths, axis.bar(domain.offset_ns, room))
+    cells = [["clock", *head], *([name, *row] for name, row in zip(names, rows, strict=True))]
+    taken = sum(max(map(cell_len, column)) + 2 for column in zip(*cells, strict=True))
+    axis, room = axis_of([domain.offset_ns for domain in shown]), max(width - taken, _BAR_MIN)
+    bars = [axis.head(room), *(axis.bar(domain.offset_ns, room) for domain in shown)]
+    yield from table([[*row, bar] for row, bar in zip(cells, bars, strict=True)], "<>", "")
     if len(domains) > len(shown):
         yield f"… {plural(len(domains) - len(shown), 'more clock')}: --all lists them"
-
-
-def _row(name: str, named: int, cells: list[str], widths: list[int], bar: str) -> str:
-    told = "  ".join(cell.rjust(width) for cell, width in zip(cells, widths, strict=True))
-    return f"{set_cell_size(name, named)}  {told}  {bar}".rstrip()
 
 
 def ordered(report: SkewReport) -> list[Domain]:

@@ -18,6 +18,7 @@ from spanproof.order.runs import has_successive_lives
 from spanproof.recording import Recording
 from spanproof.recording.extracts import gather_extract, select_operations
 from spanproof.recording.steps import Steps, collect
+from spanproof.table.components import find_weak
 from spanproof.table.hashes import hash_texts
 from spanproof.table.instances import identify_instances
 from spanproof.vocabulary.attributes import SEQ
@@ -115,11 +116,8 @@ def _join_by_traces(part: Recording) -> _Joined:
 
 def _join(life: Int64, slot: Int64, other: Integers, first_ns: Int64, last_ns: Int64) -> _Joined:
     """Of pairs of lives. Each `other` is among `life` too."""
-    from spanproof.kernels.closure import weak_components
-
     keys, first, number = np.unique(life, return_index=True, return_inverse=True)
-    root = np.zeros(keys.size, np.int32)
-    weak_components(number.astype(np.int32), np.searchsorted(keys, other).astype(np.int32), root)
+    root = find_weak(keys.size, number, np.searchsorted(keys, other))
     return _Joined(
         keys, slot[first], keys[root], *_find_extents(number, first_ns, last_ns, keys.size)
     )

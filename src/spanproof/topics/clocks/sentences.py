@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from spanproof.findings.durations import apart, duration, moment, plural
+from spanproof.findings.lists import few, join_all
 from spanproof.order.names import Names
 from spanproof.order.relations import ASSUMED, EDGE_KINDS, Relation
 from spanproof.order.skew import Constraint, Cycle, Step
@@ -67,13 +68,8 @@ def settle(kinds: Sequence[str], *, drifts: bool = False) -> str:
     )
 
 
-def listed(parts: Sequence[str], last: str = " and ") -> str:
-    """ "a", "a and b", "a, b and c"."""
-    return last.join(filter(None, [", ".join(parts[:-1]), *parts[-1:]]))
-
-
 def either(parts: Sequence[str]) -> str:
-    return listed(parts, " or ")
+    return join_all(parts, "or")
 
 
 def effects(n: dict[str, int]) -> str:
@@ -82,7 +78,7 @@ def effects(n: dict[str, int]) -> str:
         f"{f'{many:,}' if nth else plural(many, 'span')} that {_EFFECTS[kind][many > 1]}"
         for nth, (kind, many) in enumerate(n.items())
     ]
-    return listed(parts) or "these times"
+    return join_all(parts) or "these times"
 
 
 def early(violation: Constraint, early_ns: int, names: Names) -> str:
@@ -103,10 +99,8 @@ def because(constraint: Constraint, names: Names, trust: Sequence[Relation]) -> 
 
 def no_fit(cycle: Cycle) -> str:
     """That no constant offsets fit the clocks of a cycle."""
-    clocks, n = cycle.domains, len(cycle.domains)
-    cut = n > _CLOCKS_TOLD + 1
-    shown = [*clocks[:_CLOCKS_TOLD], f"{n - _CLOCKS_TOLD:,} others"] if cut else clocks
-    return f"no offsets fit the clocks of {listed(shown)}"
+    clocks = few(cycle.domains, n_max=_CLOCKS_TOLD + 1, rest="{:,} others")
+    return f"no offsets fit the clocks of {clocks}"
 
 
 def why_not(cycle: Cycle, names: Names, trust: Sequence[Relation]) -> str:
@@ -126,7 +120,7 @@ def why_not(cycle: Cycle, names: Names, trust: Sequence[Relation]) -> str:
     ]
     if len(clocks) > _CLOCKS_TOLD + 1:
         bounds = [*bounds[:_CLOCKS_TOLD], "…"]
-    return f"{listed(bounds)}; these bounds conflict by {duration(-cycle.weight_ns)}"
+    return f"{join_all(bounds)}; these bounds conflict by {duration(-cycle.weight_ns)}"
 
 
 def stepped(step: Step, what: str) -> str:

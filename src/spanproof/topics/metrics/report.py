@@ -13,6 +13,7 @@ from typing import Any, Final
 from rich.cells import cell_len, set_cell_size
 
 from spanproof.drawing.json_text import written
+from spanproof.drawing.tables import more, table
 from spanproof.findings import Finding
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
@@ -134,12 +135,12 @@ def _table(heading: str, rows: Sequence[Summary], width: int, top: int) -> Itera
     course = max(len(summary.course) for summary in shown)
     room = max(width - sum(widths) - 2 * len(widths) - course - 2, _NAME_MIN, len(heading))
     named = min(room, max(cell_len(text) for text in [heading, *map(_name, shown)]))
-    yield _row(heading, named, head, widths, "trend")
+    lines = [[set_cell_size(heading, named), *head, "trend"]]
     for summary, row in zip(shown, told, strict=True):
         least = None if summary.kind in _GAUGES else 0.0
-        yield _row(_name(summary, named), named, row, widths, sparkline(summary.course, least))
-    if len(rows) > top:
-        yield f"… {plural(len(rows) - top, 'more row')}: --top N shows N"
+        lines.append([_name(summary, named), *row, sparkline(summary.course, least)])
+    yield from table(lines, "<>", "")
+    yield from more(len(rows) - top, "row")
 
 
 def _cells(summary: Summary) -> dict[str, str]:
@@ -181,11 +182,6 @@ def _name(summary: Summary, room: int = 1000) -> str:
     if not values:
         return set_cell_size(name, room - 1) + "…"
     return set_cell_size("…" + name[-max(room - cell_len(own) - 1, 8) :] + own, room)
-
-
-def _row(name: str, named: int, cells: Sequence[str], widths: Sequence[int], course: str) -> str:
-    told = "  ".join(cell.rjust(width) for cell, width in zip(cells, widths, strict=True))
-    return f"{set_cell_size(name, named)}  {told}  {course}".rstrip()
 
 
 def number(value: float | None, unit: str = "") -> str:

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from spanproof.findings.durations import plural, roughly
+from spanproof.findings.lists import join_first
 from spanproof.rules.tallies import Example, Total
 from spanproof.vocabulary.otlp import SpanKind
 
@@ -32,8 +33,7 @@ def name_unit(total: Total) -> str:
 
 
 def join_route_names(routes: Sequence[str], n_max: int = 5) -> str:
-    n_more = len(routes) - n_max
-    return ", ".join(routes[:n_max]) + f" and {n_more:,} more" * (n_more > 0)
+    return join_first(routes, n_max)
 
 
 def name_timeout(caller: str, name: str, callee: str) -> tuple[str, ...]:

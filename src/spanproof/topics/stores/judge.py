@@ -21,6 +21,7 @@ from spanproof.errors import TraceError
 from spanproof.findings import Finding, Harm, Judgement, Verdict
 from spanproof.findings.durations import plural
 from spanproof.findings.harm import Impact
+from spanproof.findings.lists import join_first
 from spanproof.history import History, Outcome, Transactions, operation, transaction
 from spanproof.history.recorded import Recorded, histories
 from spanproof.history.recorded.reading import find_candidates
@@ -124,7 +125,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
         },
         figures={"consistency.levels": levels} if levels else {},
         lacking="; ".join(lacking),
-        assumed=tuple(f"{_some(names)}: {told}" for told, names in assumed.items()),
+        assumed=tuple(f"{join_first(names, 1)}: {told}" for told, names in assumed.items()),
     )
 
 
@@ -175,10 +176,6 @@ def _in_check(assumption: Assumption) -> str:
         (told,) = shlex.split(value)
         here = f"""initial = {'"nil"' if told == "nil" else told} in a mapping, or """
     return f"{assumption.assumed} ({here}spanproof consistency {assumption.option})"
-
-
-def _some(names: list[str]) -> str:
-    return names[0] + f" and {len(names) - 1:,} more" * (len(names) > 1)
 
 
 def _nothing(found: Sequence[Recorded], n_spans: int) -> list[str]:

@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 from spanproof.formats.journals.identity.addresses import is_specific
 from spanproof.formats.journals.observations import Entry
 from spanproof.journal.signs import Shows
+from spanproof.table.disjoint_sets import DisjointSets
 
 _ROUTINE: Final = {Shows.SNAPSHOT_ARRIVED, Shows.END}
 _Key = tuple[str, bool]  # a cluster's name, and whether it runs hashicorp/raft
@@ -21,22 +22,6 @@ class Cluster(NamedTuple):
     name: str
     is_hashicorp: bool
     entries: list[Entry]
-
-
-class _Sets:
-    """Disjoint sets of names, each known by its least one."""
-
-    def __init__(self) -> None:
-        self._parents: dict[str, str] = {}
-
-    def find(self, name: str) -> str:
-        while (parent := self._parents.setdefault(name, name)) != name:
-            self._parents[name] = name = self._parents[parent]
-        return name
-
-    def join(self, one: str, other: str) -> None:
-        least, greatest = sorted((self.find(one), self.find(other)))
-        self._parents[greatest] = least
 
 
 def split_clusters(entries: Sequence[Entry]) -> list[Cluster]:
@@ -107,7 +92,7 @@ def _name_clusters(events: Sequence[Entry], entries: Sequence[Entry]) -> dict[st
     Nodes are of one cluster unless several sets of them are closed: each has a list of voters or a
     cluster id, and nothing joins them.
     """
-    sets, listed = _Sets(), list[str]()
+    sets, listed = DisjointSets[str](), list[str]()
     nodes = {entry.node for entry in events} - {""}
     known = set(nodes)
     for entry in (entry for entry in events if entry.node):

@@ -12,6 +12,7 @@ from spanproof.arrays import Int32
 from spanproof.findings import Finding
 from spanproof.findings.cases import CaseColumns, Cases, merge_cases
 from spanproof.findings.durations import plural
+from spanproof.findings.lists import few
 from spanproof.findings.verdicts import total
 from spanproof.recording import Recording
 from spanproof.topics.causality.structure.codes import CODES
@@ -98,11 +99,7 @@ def _finding(
     ranked = sorted(spans, key=lambda name: (-spans[name][0], spans[name][1]))
     services = ["" if name is None else str(name) for name in ranked]
     services = [name or "a service without a name" for name in services]
-    shown = services
-    if len(services) > _NAMED_MAX:
-        others = plural(len(services) - _NAMED_MAX + 1, "other service")
-        shown = [*services[: _NAMED_MAX - 1], others]
-    who = " and ".join(filter(None, [", ".join(shown[:-1]), shown[-1]]))
+    who = few(services, n_max=_NAMED_MAX, rest="{:,} other services")
     return Finding.of(
         CODES,
         f"structure.{code}",

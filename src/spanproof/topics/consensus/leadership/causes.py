@@ -9,10 +9,10 @@ from itertools import takewhile
 from typing import Any, Final, NamedTuple
 
 from spanproof.findings.durations import plural
+from spanproof.findings.lists import few
 from spanproof.journal.signs import Shows, Sign
 from spanproof.topics.consensus.leadership.timeline import AT_ONCE_NS, CAMPAIGNS, Timeline, is_after
 
-_NAMED_MAX: Final = 4
 _LINES_MAX: Final = 100
 _SIGNS_BEFORE: Final = 8  # the end of a reign, among which its reason is looked for
 # The least share of a node's campaigns that a partition must have met to be their cause. Without
@@ -135,10 +135,7 @@ class Cause(NamedTuple):
 
 def list_names(names: Iterable[str]) -> str:
     """ "a, b and c"; of many, the first."""
-    every = list(dict.fromkeys(names))
-    if len(every) > _NAMED_MAX:
-        every[_NAMED_MAX - 1 :] = [f"{len(every) - _NAMED_MAX + 1:,} others"]
-    return " and ".join(filter(None, [", ".join(every[:-1]), *every[-1:]]))
+    return few([*dict.fromkeys(names)], rest="{:,} others")
 
 
 def name_nodes(names: Iterable[str], nobody: str = "a node") -> str:

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from spanproof.findings import Finding
 from spanproof.findings.durations import plural
+from spanproof.findings.lists import join_all, keep_first
 from spanproof.topics.machines.pram.codes import CODES
 from spanproof.topics.machines.pram.memory import Conflict, Impossible
 from spanproof.topics.machines.pram.runs import Access, Run
@@ -65,11 +66,8 @@ def _processors(accesses: Sequence[Access]) -> str:
 
 def _listed(numbers: Sequence[int]) -> str:
     """ "1, 2 and 3"; of many, the first and how many more."""
-    if len(numbers) > TOLD_MAX:
-        more = plural(len(numbers) - TOLD_MAX, "other")
-        return f"{', '.join(map(str, numbers[:TOLD_MAX]))} and {more}"
-    *most, last = map(str, numbers)
-    return f"{', '.join(most)} and {last}" if most else last
+    others = plural(len(numbers) - TOLD_MAX, "other")
+    return join_all(keep_first([*map(str, numbers)], TOLD_MAX, others))
 
 
 def _finding(

@@ -19,6 +19,8 @@ import numpy as np
 
 from spanproof.arrays import Mask
 from spanproof.execution.ready import ready
+from spanproof.findings.lists import keep_first
+from spanproof.table.components import find_strong_in_lists
 from spanproof.topics.messages.channel.traffic import Traffic
 from spanproof.topics.messages.shape import Fault, Shape
 
@@ -133,8 +135,6 @@ class Waits:
     @cached_property
     def groups(self) -> list[tuple[int, ...]]:
         """Stuck tasks that wait for each other, each group in the order in which they began to."""
-        from spanproof.kernels.components import strong_components
-
         # Tasks and the ends that they wait at are both nodes: edges stay few where ends are shared.
         tasks = sorted(self.stuck)
         ends = sorted({end for task in tasks for end in self.ends[task]})
@@ -142,11 +142,7 @@ class Waits:
         number = {node: i for i, node in enumerate(nodes)}
         after = [sorted(number[end] for end in self.ends[task]) for task in tasks]
         after += [sorted(number[t] for t in self.partners[e] if t in number) for e in ends]
-        indptr = np.cumsum([0, *map(len, after)], dtype=np.int32)
-        target = np.array([node for more in after for node in more], np.int32)
-        component = np.full(len(nodes), -1, np.int32)
-        scratch = [np.zeros(n * len(nodes), np.int32) for n in (1, 1, 3)]
-        strong_components(indptr, target, component, *scratch)
+        component = find_strong_in_lists(after)
         size = np.bincount(component, minlength=1)
         found = defaultdict(list)
         for task, of in zip(tasks, component.tolist(), strict=False):
@@ -168,10 +164,9 @@ def stalled(waits: Waits) -> Shape:
     def tell(group: tuple[int, ...]) -> Fault:
         traffic = waits.traffic
         told = [_wait(waits, task) for task in group]
-        shown = "; ".join(wait["says"] for wait in told[:_SHOWN])
-        more = f"; and {len(told) - _SHOWN} more" if len(told) > _SHOWN else ""
+        shown = "; ".join(keep_first([wait["says"] for wait in told], _SHOWN, "and {:,} more"))
         return Fault(
-            f"these tasks wait for each other: {shown}{more}",
+            f"these tasks wait for each other: {shown}",
             traffic.rows(*(waits.at[task] for task in group)),
             {
                 "members": [wait["task"] for wait in told],

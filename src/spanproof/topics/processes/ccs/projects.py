@@ -10,6 +10,7 @@ import re
 from typing import Any, Final
 
 from spanproof.findings.durations import plural
+from spanproof.findings.lists import keep_first
 from spanproof.guards.reading import describe_json_error
 from spanproof.topics.processes.lts.sources import ModelError, Source
 
@@ -33,11 +34,10 @@ def program_of(source: Source) -> tuple[Source, tuple[str, ...]]:
     notes = []
     if properties := project.get("properties"):
         listed = properties if isinstance(properties, list) else [properties]
-        more = [f"{len(listed) - _LISTED:,} more"] * (len(listed) > _LISTED)
         notes.append(
             f"did not check the project's {plural(len(listed), 'property')} "
             f"(use lts compare or lts check): "
-            + "; ".join([*map(_described, listed[:_LISTED]), *more])
+            + "; ".join(keep_first([*map(_described, listed)], _LISTED))
         )
     if unknown := [key for key in project if key not in _READ]:
         notes.append(f"skipped {plural(len(unknown), 'unknown key')}: {', '.join(unknown)}")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
 
+from spanproof.findings.lists import keep_first
 from spanproof.topics.processes.collector import limits, queueing
 from spanproof.topics.processes.collector.catalogue import GROUPS, SINCE
 from spanproof.topics.processes.collector.configuration import Component
@@ -384,5 +385,5 @@ def _on(components: Iterable[Component], about: Component) -> str:
 def _of_others(event: Event) -> str:
     names = [one.name for one in sorted(event.blamed - {event.component})]
     if len(names) > _NAMED_MAX:
-        names[_NAMED_MAX - 1 :] = [f"{len(names) - _NAMED_MAX + 1} others"]
+        names = keep_first(names, _NAMED_MAX - 1, "{:,} others")
     return f" of {' or '.join(names)}" if names else ""

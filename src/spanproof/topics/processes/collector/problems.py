@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
+from spanproof.findings.lists import few
 from spanproof.topics.processes.collector.configuration import Component
 from spanproof.topics.processes.collector.nodes import Place
 
@@ -37,7 +38,4 @@ def label_advice(*, counts: bool) -> str:
 
 def listed(things: Iterable[object], most: int = _NAMED_MAX) -> str:
     """ "a, b and c", without repeats, and cut short."""
-    names = list(dict.fromkeys(map(str, things)))
-    if len(names) > most:
-        names[most - 1 :] = [f"{len(names) - most + 1} more"]
-    return " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:])))
+    return few([*dict.fromkeys(map(str, things))], n_max=most)

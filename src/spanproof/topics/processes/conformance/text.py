@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from spanproof.drawing.tables import table
 from spanproof.errors import suggestion
 from spanproof.findings.durations import plural, unread
+from spanproof.findings.lists import join_all
 from spanproof.findings.printable import printable
 from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.conformance.components import among
@@ -83,9 +85,8 @@ def _schedule(judged: Judged) -> Iterator[str]:
     first = max(len(prefix) - (_SHOWN if judged.refused else 8 * _SHOWN), 0)
     rows = [(f"{k:,}", judged.event(e)) for k, e in enumerate(prefix[first:], first + 1)]
     rows += [("refused", event) for event in judged.refused[:_LISTED]]
-    width = max((len(printable(event.event)) for _, event in rows), default=0)
-    for mark, event in rows:
-        yield f"  {mark:>7}  {printable(event.event):<{width}}  {_where(event)}"
+    cells = [(f"{mark:>7}", printable(event.event), _where(event)) for mark, event in rows]
+    yield from table(cells, "><")
 
 
 def _where(event: Event) -> str:
@@ -179,9 +180,9 @@ def _coverage(spec: Specification) -> Iterator[str]:
 
 
 def _listed(items: Sequence[object], n_all: int = 0) -> str:
-    shown = items[:_LISTED]
+    shown = [*map(str, items[:_LISTED])]
     n_more = (n_all or len(items)) - len(shown)
-    return ", ".join(map(str, shown)) + (f" and {n_more:,} more" if n_more else "")
+    return join_all([*shown, f"{n_more:,} more"]) if n_more else ", ".join(shown)
 
 
 def _joined(lines: Iterator[str]) -> str:

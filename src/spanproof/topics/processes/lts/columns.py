@@ -10,7 +10,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Integers, Mask
 from spanproof.kernels import lts_graph
-from spanproof.kernels.components import strong_components
+from spanproof.table.components import find_strong
 from spanproof.topics.processes.lts.labels import TAU, TICK
 
 
@@ -101,11 +101,7 @@ class Lts:
 
         A τ-transition never leads to a component with a higher number.
         """
-        n, taus = self.n_states, self.taus
-        component = np.full(n, -1, np.int32)
-        scratch = np.zeros(n, np.int32), np.empty(n, np.int32), np.empty(3 * n, np.int32)
-        strong_components(taus.offsets, taus.target, component, *scratch)
-        return component
+        return find_strong(self.taus.offsets, self.taus.target)
 
     @cached_property
     def on_tau_cycle(self) -> Mask:

@@ -19,6 +19,7 @@ from spanproof.calls.operation import Operation
 from spanproof.calls.requests import Requests
 from spanproof.findings import Finding
 from spanproof.findings.durations import plural, roughly
+from spanproof.findings.lists import keep_first
 from spanproof.findings.spans import SourceLine
 from spanproof.recording import Recording
 from spanproof.rules.searches import Across, Rule
@@ -176,7 +177,7 @@ def _describe_held(total: Total, victims: list[str]) -> Finding:
         f"{facts['operation']} runs: {plural(total.n_spans, noun)} wait for it, and lose "
         f"{about}{roughly(total.cost_ns)} in all"
     )
-    named = ", ".join(routes[:_NAMED_MAX]) + ", …" * (len(routes) > _NAMED_MAX)
+    named = ", ".join(keep_first(routes, _NAMED_MAX, "…"))
     detail = (
         f"{total.n_cases:,} such requests hold up the process, for up to "
         f"{roughly(facts['held_ns'])}. Those that wait belong to {named}."

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
+from spanproof.findings.lists import few
 from spanproof.topics.requests.n_plus_one.mappers import Cause
-from spanproof.topics.requests.n_plus_one.relations import LAZY_FETCHES, Fetch, join_some
+from spanproof.topics.requests.n_plus_one.relations import LAZY_FETCHES, NAMES_MAX, Fetch
 from spanproof.vocabulary.instrumentations import Library
 
 _Loop = Sequence[Mapping[str, Any]]  # the facts of its series
@@ -100,14 +101,15 @@ def _choose_remedy(facts: Mapping[str, Any]) -> Callable[[_Loop], str]:
 
 def _advise_join(loop: _Loop) -> str:
     """A join to one object multiplies no rows, so it is safe with pages."""
+    relations = few([facts["relation"] for facts in loop], n_max=NAMES_MAX)
     return (
-        f"add a LEFT JOIN FETCH of {join_some([facts['relation'] for facts in loop])} to the query "
+        f"add a LEFT JOIN FETCH of {relations} to the query "
         "that selects the objects, since batch fetching does not help this kind of one-to-one"
     )
 
 
 def _advise_leaving_out(loop: _Loop) -> str:
-    relations = join_some([facts["relation"] for facts in loop], _PLACES_MAX)
+    relations = few([facts["relation"] for facts in loop], n_max=_PLACES_MAX)
     owner = "ToString" if loop[0]["read_in"].endswith("toString") else "EqualsAndHashCode"
     return (
         f"{loop[0]['read_in']}() reads {relations}: leave relations out of that method, in Lombok "
@@ -120,7 +122,7 @@ def _advise_batch_size(loop: _Loop) -> str:
     places = [*{f"the class {f['entity']}" if "entity" in f else f["relation"]: 0 for f in loop}]
     prefix = (_IN_SPRING_DATA if "has_repositories" in loop[0] else _IN_HIBERNATE)["prefix"]
     setting = f"set {prefix}hibernate.default_batch_fetch_size=50"
-    annotation = f"add @BatchSize(size = 50) to {join_some(places, _PLACES_MAX)}"
+    annotation = f"add @BatchSize(size = 50) to {few(places, n_max=_PLACES_MAX)}"
     if len(loop) > 1:
         return f"these relations are loaded for one object at a time: {setting}, or {annotation}"
     way = "lazily" if loop[0]["fetch"] in LAZY_FETCHES else "eagerly"

@@ -12,12 +12,13 @@ import numpy as np
 from spanproof.arrays import Int32, Mask
 from spanproof.calls.requests import Requests
 from spanproof.findings.durations import plural
+from spanproof.findings.lists import few
 from spanproof.findings.spans import SourceLine
 from spanproof.rules.tallies import Example, Total
 from spanproof.table.grouping import Groups, number_keys
 from spanproof.topics.requests.wording import name_place, name_unit
 
-_NAMES_MAX: Final = 3
+NAMES_MAX: Final = 3
 _LIST: Final = r"(?i)\b(?:IN|ANY|array_contains) ?\((?!SELECT)"
 _OF_OBJECT: Final = (".hashCode", ".equals", ".toString")  # Lombok's read every field
 
@@ -77,17 +78,10 @@ def are_of_test_code(requests: Requests, series: Groups) -> Mask:
     return 2 * series.sum(is_own & ~is_eager) > series.sizes
 
 
-def join_some(names: Sequence[str], n_max: int = _NAMES_MAX) -> str:
-    """Return "a, b and c", or "a, b and 2 more"."""
-    if len(names) > n_max:
-        names = [*names[: n_max - 1], f"{len(names) - n_max + 1} more"]
-    return " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))
-
-
 def word_loads(total: Total, examples: Sequence[Example]) -> str:
     """Return the message of a loop whose lead loads a relation. `examples` share its request."""
     loads = [one.facts for one in examples if "fetch" in one.facts]
-    named = join_some([*dict.fromkeys(facts["relation"] for facts in loads)])
+    named = few([*dict.fromkeys(facts["relation"] for facts in loads)], n_max=NAMES_MAX)
     n_queries = plural(sum(facts["calls"] for facts in loads), "query")
     return f"{name_place(total)}: {n_queries} in one {name_unit(total)} load {named}"
 

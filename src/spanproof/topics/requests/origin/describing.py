@@ -18,6 +18,7 @@ from spanproof.findings.cases import add_cases
 from spanproof.findings.credentials import hide_in_message
 from spanproof.findings.durations import plural, time_of_day
 from spanproof.findings.frames import CodeFrame
+from spanproof.findings.lists import keep_first
 from spanproof.findings.printable import abridge
 from spanproof.findings.templates import CASES, Sums, Template
 from spanproof.rules.tallies import join_series
@@ -385,4 +386,4 @@ def _cut_start(name: str) -> str:
 
 
 def _name_some(names: list[str]) -> str:
-    return ", ".join([*names[:_NAMED_MAX], "…"] if len(names) > _NAMED_MAX else names)
+    return ", ".join(keep_first(names, _NAMED_MAX, "…"))

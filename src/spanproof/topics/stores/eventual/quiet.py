@@ -16,6 +16,7 @@ import numpy.typing as npt
 from spanproof.arrays import Int64
 from spanproof.findings import Verdict
 from spanproof.findings.durations import plural
+from spanproof.findings.lists import keep_first
 from spanproof.history import History, operation
 from spanproof.history.operations import NEVER, NOTHING, Outcome
 from spanproof.topics.stores.decision import Answer, Budget, entry, holds, unknown, violated
@@ -91,7 +92,7 @@ def convergence(history: History, a: Accesses | None, budget: Budget) -> Answer:
     if wrong:
         return violated(LEVEL, RULE, wrong, rows, anomaly=anomaly, evidence=evidence)
     if late.missing:
-        named = ", ".join(late.missing[:5]) + ", …" * (len(late.missing) > 5)
+        named = ", ".join(keep_first(late.missing, 5, "…"))
         keys = f" of {plural(len(late.missing), 'key')}: {named}" if named else ""
         reason = f"no read follows the last write{keys}"
         return unknown(LEVEL, RULE, reason, evidence=evidence)

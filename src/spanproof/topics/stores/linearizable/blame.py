@@ -14,6 +14,7 @@ import numpy as np
 
 from spanproof.arrays import Int64, Mask
 from spanproof.errors import UsageError
+from spanproof.findings.lists import join_all
 from spanproof.guards.budget import check_deadline
 from spanproof.history import NOTHING, History, Outcome
 from spanproof.kernels.linear_search import ADDS, ANY, OUTSIDE, READS, TABLE
@@ -177,4 +178,4 @@ def _listed(history: History, rows: list[int]) -> str:
     told = [said(history, row) for row in rows[-_NAMED:]]
     if len(rows) > _NAMED:
         told[0] = f"{len(rows) - _NAMED + 1} others"
-    return told[0] if len(told) == 1 else f"{', '.join(told[:-1])} and {told[-1]}"
+    return join_all(told)

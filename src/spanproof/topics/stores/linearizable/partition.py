@@ -13,6 +13,7 @@ import numpy as np
 
 from spanproof.arrays import Int64, Mask, distinct
 from spanproof.history import FALSE, NOTHING, TRUE, History, Outcome
+from spanproof.table.disjoint_sets import DisjointSets
 
 _READS: Final = ("read", "get", "deq", "pop", "poll", "pop_front", "pop_back")
 _PEEKS: Final = ("peek", "peek_front", "peek_back")
@@ -36,22 +37,12 @@ def woven(history: History, rows: Int64) -> Int64:
 
 
 def tied(groups: Sequence[Sequence[Hashable]]) -> list[Hashable]:
-    """For each group of names one name that stands for all that groups tie together.
-
-    Union-find with halving of paths: nearly O(names).
-    """
-    above: dict[Hashable, Hashable] = {}
-
-    def top(name: Hashable) -> Hashable:
-        while above.setdefault(name, name) != name:
-            above[name] = name = above[above[name]]
-        return name
-
-    told = [names[0] if names else None for names in groups]
+    """For each group of names one name that stands for all that groups tie together."""
+    sets = DisjointSets[Hashable]()
     for names in groups:
         for name in names[1:]:
-            above[top(name)] = top(names[0])
-    return [top(name) for name in told]
+            sets.join(names[0], name)
+    return [sets.find(names[0] if names else None) for names in groups]
 
 
 def untold(history: History) -> Mask:

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator, Sequence
 
 import numpy as np
 
+from spanproof.drawing.tables import table
 from spanproof.findings.printable import printable
 from spanproof.history import NEVER, History, Transactions
 from spanproof.history.recorded import Recorded
@@ -39,7 +40,7 @@ def render(
                 lines.append(f"    … {more:,} more")
     shown = min(len(history), explain or len(history))
     spans = name if explain and history.row.size else None
-    lines += _table(list(_rows(history, shown, spans)))
+    lines += table(list(_rows(history, shown, spans)), "<")
     if more := len(history) - shown:
         lines.append(f"  … {more:,} more")
     return "\n".join(lines) + "\n"
@@ -65,11 +66,3 @@ def _rows(history: History | Transactions, n: int, name: Name | None) -> Iterato
         if name is not None:
             told.append(printable(name(int(history.row[row]))))
         yield told
-
-
-def _table(rows: list[list[str]]) -> Iterator[str]:
-    """Columns as wide as they need to be."""
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    for row in rows:
-        cells = (cell.ljust(width) for cell, width in zip(row, widths, strict=True))
-        yield f"  {'  '.join(cells).rstrip()}"

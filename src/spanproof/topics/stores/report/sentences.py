@@ -11,6 +11,7 @@ from typing import Final
 
 from spanproof.findings import Verdict
 from spanproof.findings.durations import plural
+from spanproof.findings.lists import join_all
 from spanproof.findings.printable import printable
 from spanproof.topics.stores.levels import are_adjectives
 from spanproof.topics.stores.report.model import Judged, first, highest
@@ -26,7 +27,7 @@ def headline(judged: Judged) -> str:
     """What the verdict is about, and the strongest level that holds."""
     of = {verdict: first(judged, judged.asked, verdict) for verdict in Verdict}
     if judged.verdict is Verdict.HOLDS:
-        return listed(of[Verdict.HOLDS])
+        return join_all(of[Verdict.HOLDS])
     if judged.untested and not of[Verdict.VIOLATED]:
         return printable(explain_untested(judged.history).why, _SENTENCE_MAX)
     told = []
@@ -39,9 +40,9 @@ def headline(judged: Judged) -> str:
         unless = printable(provisos.pop(), _SENTENCE_MAX) if len(provisos) == 1 else ""
         broken = of[Verdict.VIOLATED]
         text = (
-            f"not {listed(broken, 'or')}"
+            f"not {join_all(broken, 'or')}"
             if are_adjectives(broken)
-            else f"violates {listed(broken)}"
+            else f"violates {join_all(broken)}"
         )
         told.append(text + unless)
     if of[Verdict.UNKNOWN]:
@@ -54,7 +55,7 @@ def headline(judged: Judged) -> str:
 def _holding(levels: Sequence[str]) -> str:
     """Levels as a claim: "sequential", "prefix holds", "cm and ccv hold"."""
     verb = "" if are_adjectives(levels) else " holds" if len(levels) == 1 else " hold"
-    return listed(levels) + verb
+    return join_all(levels) + verb
 
 
 def summary(histories: Sequence[Judged]) -> str:
@@ -85,9 +86,3 @@ def assumed(histories: Iterable[Judged]) -> list[str]:
     """A line for each assumption of these histories."""
     every = dict.fromkeys(each for judged in histories for each in judged.assumptions)
     return [f"assumed: {printable(str(each), _SENTENCE_MAX)}" for each in every]
-
-
-def listed(names: Iterable[str], last: str = "and") -> str:
-    """ "a", "a and b", "a, b and c"."""
-    *most, end = names
-    return f"{', '.join(most)} {last} {end}" if most else end

@@ -22,6 +22,7 @@ from spanproof.drawing.characters import (
 )
 from spanproof.drawing.styles import VERDICT_STYLE
 from spanproof.findings import Verdict
+from spanproof.findings.lists import join_all
 from spanproof.findings.printable import printable, words
 from spanproof.topics.stores.decision import Answer
 from spanproof.topics.stores.report import strip
@@ -41,7 +42,6 @@ from spanproof.topics.stores.report.sentences import (
     SIGNS,
     assumed,
     headline,
-    listed,
     overall,
     reason,
     summary,
@@ -150,11 +150,11 @@ def _levels(
     told = f": {promise(levels[0], judged)}" if len(levels) == 1 else ""
     yield Text()
     yield Text.assemble(
-        (f"{verdict.value} ", VERDICT_STYLE[verdict]), (listed(levels), "bold"), told
+        (f"{verdict.value} ", VERDICT_STYLE[verdict]), (join_all(levels), "bold"), told
     )
     same = [x for x in judged.answers if x not in levels and x in implied(judged, levels[0])]
     if same and verdict is not Verdict.UNKNOWN:
-        yield Text(f"  also {verdict.value}: {listed(same)}", "dim")
+        yield Text(f"  also {verdict.value}: {join_all(same)}", "dim")
     if answer.reason:
         yield Text(f"  {reason(judged, levels[0])}")
     if full:

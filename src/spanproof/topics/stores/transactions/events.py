@@ -6,16 +6,15 @@ Decides whether an order is left, and if not, which transactions leave none. Ref
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
 from spanproof.arrays import Int32
 from spanproof.kernels.closure import topological_order
-from spanproof.kernels.components import strong_components
 from spanproof.kernels.event_graph import by_cause
 from spanproof.kernels.isolation_order import shortest_path
+from spanproof.table.components import find_strong
 
 KNOWN: Final = -2  # `why` of an edge that the history itself says
 STARTS: Final = 24  # knots, and events of all of them, from which a way round is looked for
@@ -91,9 +90,7 @@ class Maze:
 
     def circles(self) -> list[list[int]]:
         """Edges of short circles, the shortest first: each the shortest through one event."""
-        component = np.full(self.size, -1, np.int32)
-        scratch: list[npt.NDArray[Any]] = [np.zeros(n * self.size, np.int32) for n in (1, 1, 3)]
-        strong_components(self.indptr, self.later, component, *scratch)
+        component = find_strong(self.indptr, self.later)
         members = np.bincount(component)[component]
         knotted = np.flatnonzero(members > 1)
         knotted = knotted[np.lexsort((component[knotted], members[knotted]))]

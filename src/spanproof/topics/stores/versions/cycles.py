@@ -14,7 +14,8 @@ import numpy as np
 
 from spanproof.arrays import Int32
 from spanproof.guards.budget import check_deadline
-from spanproof.order.graph import knots_of, sorted_edges
+from spanproof.order.graph import sorted_edges
+from spanproof.table.components import find_strong
 from spanproof.topics.stores.versions.dependencies import (
     DATA,
     RT,
@@ -93,7 +94,7 @@ def _shortest(walk: Walk, edges: Edges, shape: Shape, budget: int) -> Int32:
     """Its edges, by their row in `walk`; none if there is no such cycle."""
     from spanproof.kernels.versions_cycles import shortest_cycle
 
-    member = knots_of(*sorted_edges(walk.nodes, walk.source, walk.target))
+    member = find_strong(*sorted_edges(walk.nodes, walk.source, walk.target))
     inside = member[walk.source] == member[walk.target]
     kind = np.where(walk.edge >= 0, edges.kind[walk.edge], 0)
     closes = inside & (kind == shape.closing) & (walk.light == 0)

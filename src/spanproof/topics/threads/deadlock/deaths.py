@@ -8,10 +8,10 @@ from typing import Final, NamedTuple
 
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.frames import parse_place
+from spanproof.findings.lists import few
 from spanproof.order.names import base
 from spanproof.table import Table
 from spanproof.topics.threads.deadlock.codes import CODES, DEAD_THREAD
-from spanproof.topics.threads.deadlock.names import few
 from spanproof.vocabulary.concurrency import PROC, TASK_ERROR, TASK_ERROR_AT, TASK_UNCAUGHT
 
 _THREADS_MAX: Final = 100  # in the evidence

@@ -20,6 +20,7 @@ import numpy as np
 from spanproof.arrays import distinct
 from spanproof.execution import Execution
 from spanproof.findings import Finding, Judgement
+from spanproof.findings.lists import few
 from spanproof.guards.budget import check_deadline
 from spanproof.recording import Recording
 from spanproof.recording.extracts import judge_processes
@@ -37,7 +38,7 @@ from spanproof.topics.threads.deadlock.lock_graph import (
     circles_of,
     requests_of,
 )
-from spanproof.topics.threads.deadlock.names import Names, few
+from spanproof.topics.threads.deadlock.names import Names
 from spanproof.topics.threads.deadlock.prediction import (
     Meeting,
     Pasts,

@@ -19,6 +19,7 @@ import numpy as np
 
 from spanproof.execution import Execution
 from spanproof.guards.budget import check_deadline
+from spanproof.table.components import find_strong_in_lists
 from spanproof.topics.threads.deadlock.waits import (
     ANYONE,
     CONDITION,
@@ -131,22 +132,9 @@ def _components(waits: Waits, stuck: set[int]) -> list[tuple[int, ...]]:
         *([number[u] for u in need.on if u in number] for need in needs),
     ]
     groups: dict[int, list[int]] = {}
-    for t, component in zip(rows, components(targets), strict=False):
+    for t, component in zip(rows, find_strong_in_lists(targets).tolist(), strict=False):
         groups.setdefault(component, []).append(t)
     return [tuple(group) for group in groups.values()]
-
-
-def components(targets: list[list[int]]) -> list[int]:
-    """Of each node, given the nodes that each points to: the number of its strong component."""
-    from spanproof.kernels.components import strong_components
-
-    n = len(targets)
-    indptr = np.cumsum([0, *map(len, targets)], dtype=np.int32)
-    target = np.array([u for those in targets for u in those], np.int32)
-    member = np.full(n, -1, np.int32)
-    scratch = np.zeros(n, np.int32), np.zeros(n, np.int32), np.zeros(3 * n, np.int32)
-    strong_components(indptr, target, member, *scratch)
-    return member.tolist()
 
 
 class _Behind:

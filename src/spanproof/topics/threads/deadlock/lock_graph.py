@@ -16,6 +16,7 @@ import numpy as np
 from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.guards.budget import check_deadline
 from spanproof.table import views
+from spanproof.table.components import find_strong
 from spanproof.topics.threads.holds import Holds
 
 LENGTH_MOST: Final = 8  # members of a circle
@@ -121,7 +122,7 @@ def circles_of(requests: Requests, n_locks: int) -> Circles:
     in_hand = requests.held >> 1
     edges = _distinct(asked.astype(np.int64) * max(n_locks, 1) + in_hand)
     after, before = (edges // max(n_locks, 1)), (edges % max(n_locks, 1)).astype(np.int32)
-    within = _components(before, after.astype(np.int32), n_locks)
+    within = find_strong(_offsets(after, n_locks), before)
     knotted = within[asked] == within[in_hand]
     if not knotted.any():
         return Circles([], LENGTH_MOST)
@@ -170,16 +171,6 @@ def _joined(requests: Requests, circles: Int32, *, guarded: bool) -> list[Circle
         asks = tuple(sorted(zip(who, what, strict=True)))
         groups.setdefault(asks, []).append(tuple(members))
     return [Circle(asks, tuple(members), guarded) for asks, members in groups.items()]
-
-
-def _components(source: Int32, target: Int32, n: int) -> Int32:
-    """Strongly connected components of locks; `source` in order within equal targets."""
-    from spanproof.kernels.components import strong_components
-
-    member = np.full(n, -1, np.int32)
-    scratch = np.zeros(n, np.int32), np.zeros(n, np.int32), np.zeros(3 * n, np.int32)
-    strong_components(_offsets(target, n), source, member, *scratch)
-    return member
 
 
 def _distinct(keys: Int64) -> Int64:

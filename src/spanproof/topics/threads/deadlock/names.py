@@ -89,10 +89,3 @@ def listed(parts: Sequence[str], between: str = "; ") -> str:
     if len(parts) <= _SAID_MOST + 1:
         return between.join(parts)
     return between.join(parts[:_SAID_MOST]) + f"; and so on through {plural(len(parts), 'thread')}"
-
-
-def few(names: Sequence[str], conjunction: str = "and") -> str:
-    """ "a, b and c", of more than four "a, b, c and 7 more"."""
-    if len(names) > _SAID_MOST:
-        names = [*names[: _SAID_MOST - 1], f"{len(names) - _SAID_MOST + 1} more"]
-    return f" {conjunction} ".join(filter(None, (", ".join(names[:-1]), names[-1])))

@@ -9,10 +9,11 @@ from typing import Final
 from spanproof.execution import Op
 from spanproof.findings import Finding
 from spanproof.findings.durations import plural
+from spanproof.findings.lists import few
 from spanproof.topics.threads.deadlock.advice import ADVICE
 from spanproof.topics.threads.deadlock.dissolved import Dissolved
 from spanproof.topics.threads.deadlock.knots import Deadlock
-from spanproof.topics.threads.deadlock.names import Evidence, Names, few, listed, verb
+from spanproof.topics.threads.deadlock.names import Evidence, Names, listed, verb
 from spanproof.topics.threads.deadlock.waits import CONDITION, LOCK, THREAD, Wait
 
 _WAITS_MOST: Final = 100  # of one deadlock told one by one; `members` has all of them

@@ -9,10 +9,11 @@ from typing import Final
 import numpy as np
 
 from spanproof.findings import Finding, Harm
+from spanproof.findings.lists import few
 from spanproof.order.names import base
 from spanproof.topics.threads.deadlock.classes import ClassPair
 from spanproof.topics.threads.deadlock.lock_graph import Circle, Requests
-from spanproof.topics.threads.deadlock.names import Evidence, Names, few, listed, verb
+from spanproof.topics.threads.deadlock.names import Evidence, Names, listed, verb
 from spanproof.topics.threads.deadlock.prediction import Meeting
 
 _SCHEDULE_MOST: Final = 100  # events listed of a schedule; `until_event` tells all of it

@@ -10,6 +10,7 @@ from rich.cells import cell_len
 
 from spanproof.drawing.characters import short
 from spanproof.findings.durations import duration, moment, plural
+from spanproof.findings.lists import join_all
 from spanproof.findings.printable import printable
 from spanproof.topics.threads.pictures.model import (
     MANY,
@@ -42,8 +43,8 @@ def listed(names: Sequence[str], n_names: int = 0) -> str:
     n_names = max(n_names, len(names))
     shown = [printable(name, 60) for name in names[: _LISTED + 1]]
     if n_names > _LISTED + 1:
-        return f"{', '.join(shown[:_LISTED])} and {n_names - _LISTED:,} more"
-    return " and ".join([", ".join(shown[:-1]), shown[-1]] if len(shown) > 1 else shown)
+        return join_all([*shown[:_LISTED], f"{n_names - _LISTED:,} more"])
+    return join_all(shown)
 
 
 def _deadlock(graph: WaitGraph) -> tuple[str, str]:

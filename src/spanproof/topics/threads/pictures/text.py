@@ -16,6 +16,7 @@ from rich.text import Text
 from spanproof.drawing.characters import WIDTH_PIPED, as_text, in_ascii, short, width_of, write
 from spanproof.drawing.spacetime.axis import Axis, axis
 from spanproof.findings.durations import duration, plural
+from spanproof.findings.lists import join_first
 from spanproof.findings.printable import printable
 from spanproof.topics.threads.pictures.model import (
     MANY,
@@ -107,8 +108,7 @@ def _wait(graph: WaitGraph, i: int) -> tuple[tuple[str, str, str], list[str]]:
     waiter, wait = graph.waiters[i], graph.waiters[i].wait
     assert wait is not None
     names = [*(graph.waiters[k].name for k in wait.holders), *wait.elsewhere]
-    more = f" and {len(names) - 1} more" if len(names) > 1 else ""
-    holder = printable(names[0], 40) + more if names else "no thread left"
+    holder = join_first([printable(name, 40) for name in names], 1) or "no thread left"
     what = "its end" if wait.how == "end" else printable(wait.wanted, 40)
     told = since_short(wait.since, 200, "since " if graph.happened else "")
     told += [f"{held(h)} {since_short(h.since, 200)[0]}" for h in waiter.holds]

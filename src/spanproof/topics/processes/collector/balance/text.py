@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from spanproof.drawing.tables import table
 from spanproof.findings.durations import plural
+from spanproof.findings.lists import keep_first
 from spanproof.findings.printable import abridge
 from spanproof.topics.processes.collector.balance.holding import COLLECTOR
 from spanproof.topics.processes.collector.balance.result import (
@@ -126,8 +128,7 @@ def _name_destination(entry: Entry) -> str:
 
 
 def _list_first(summaries: Sequence[str]) -> str:
-    more = [f"and {len(summaries) - _NAMED_MAX} more"] if summaries[_NAMED_MAX:] else []
-    return "; ".join([*summaries[:_NAMED_MAX], *more])
+    return "; ".join(keep_first(summaries, _NAMED_MAX, "and {:,} more"))
 
 
 def describe_gap(gap: Gap) -> str:
@@ -269,9 +270,6 @@ def _write_table(rows: Sequence[Row]) -> Iterator[str]:
         cells = (spell_cell(getattr(row, column), signal) for column in columns)
         name = f"{row.outlet.name}*" if row.shared_with else row.outlet.name
         lines.append([row.pipeline or "?", name, *cells, f"{count_items(0, signal).unit}s"])
-    widths = [max(map(len, column)) for column in zip(*lines, strict=True)]
-    for pipeline, outlet, *counts, unit in lines:
-        numbers = (cell.rjust(width) for cell, width in zip(counts, widths[2:], strict=False))
-        yield "  ".join([pipeline.ljust(widths[0]), outlet.ljust(widths[1]), *numbers, unit])
+    yield from table(lines, "<<>", "")
     if any(row.shared_with for row in rows):
         yield SHARED_NOTE

@@ -6,8 +6,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from spanproof.findings.durations import plural
+from spanproof.findings.lists import few
 from spanproof.topics.threads.deadlock.deaths import Raised
-from spanproof.topics.threads.deadlock.names import few, verb
+from spanproof.topics.threads.deadlock.names import verb
 from spanproof.topics.threads.deadlock.standstill.library_facts import describe_pool
 from spanproof.topics.threads.deadlock.standstill.parties import Party
 from spanproof.topics.threads.deadlock.standstill.past import Act, Past

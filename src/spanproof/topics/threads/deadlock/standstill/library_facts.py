@@ -6,8 +6,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from spanproof.findings.durations import plural
+from spanproof.findings.lists import few
 from spanproof.order.names import base
-from spanproof.topics.threads.deadlock.names import few, verb
+from spanproof.topics.threads.deadlock.names import verb
 from spanproof.topics.threads.deadlock.standstill.parties import Explanation, Party
 from spanproof.topics.threads.deadlock.standstill.roots import Root
 from spanproof.vocabulary.standstill import Doing, Fact, LocalFact

@@ -6,9 +6,10 @@ from collections.abc import Iterator
 from functools import cached_property
 from typing import Final
 
+from spanproof.findings.lists import few
 from spanproof.order.names import base
 from spanproof.topics.threads.deadlock.deaths import Raised
-from spanproof.topics.threads.deadlock.names import few, verb
+from spanproof.topics.threads.deadlock.names import verb
 from spanproof.topics.threads.deadlock.standstill.links import PIPES, SHARED_LOCKS, Hold, Links
 from spanproof.topics.threads.deadlock.standstill.parties import Explanation, Party, Standstill
 from spanproof.topics.threads.deadlock.standstill.past import Act

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from spanproof.topics.threads.deadlock.knots import components
+from spanproof.table.components import find_strong_in_lists
 from spanproof.topics.threads.deadlock.standstill.parties import Enabler, Party, Standstill
 from spanproof.topics.threads.deadlock.standstill.past import Act, Past
 from spanproof.vocabulary.standstill import Doing, EndsBy
@@ -44,7 +44,8 @@ def roots_of(pasts: Pasts) -> list[Root]:
     free = _find_free(pasts, at_census=False) & _find_free(pasts, at_census=True)
     number = {party: i for i, party in enumerate(parties)}
     groups: dict[int, list[Party]] = {}
-    member = components([[number[other] for other in ahead[party]] for party in parties])
+    targets = [[number[other] for other in ahead[party]] for party in parties]
+    member = find_strong_in_lists(targets).tolist()
     for party, group in zip(parties, member, strict=True):
         groups.setdefault(group, []).append(party)
     return [

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
+from spanproof.findings.lists import few
 from spanproof.order.names import base
 from spanproof.topics.threads.deadlock.deaths import Raised
-from spanproof.topics.threads.deadlock.names import Evidence, few, verb
+from spanproof.topics.threads.deadlock.names import Evidence, verb
 from spanproof.topics.threads.deadlock.standstill import clues
 from spanproof.topics.threads.deadlock.standstill.causes import EXPLANATIONS, UNANSWERED, Cause
 from spanproof.topics.threads.deadlock.standstill.earlier import (
