@@ -80,9 +80,8 @@ def find_revisions(part: Recording, series: Groups) -> Int64:
     return np.where(is_added | attributes.is_of_brave[series.first], _REVISION, 1)
 
 
-def _are_many_or_slow(
-    requests: Requests, series: Groups, n_in_turn: Int64, limits: Thresholds
-) -> Mask:
+def _are_many_or_slow(requests: Requests, series: Groups, limits: Thresholds) -> Mask:
+    n_in_turn = _count_in_turn(requests, series)
     own_start, _ = requests.cover(series)
     covered = series.sum(
         requests.delays.time_spans(series.rows, requests.end[series.rows] - own_start).least
@@ -124,7 +123,7 @@ def _are_at_once_from_one_line(
 
 def _are_long_anywhere(requests: Requests, series: Groups, keys: Keys, limits: Thresholds) -> Mask:
     """Whichever lines make their calls."""
-    chosen = _are_many_or_slow(requests, series, _count_in_turn(requests, series), limits)
+    chosen = _are_many_or_slow(requests, series, limits)
     # Some queries at once may go to as many shards. Those for one item each do not.
     queries = ~chosen & (keys.basis >= Basis.OPERATION) & (series.sizes >= limits[MANY])
     items = keys.text.only(queries & (series.sizes >= MANY.default)).matches(
