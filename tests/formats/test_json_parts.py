@@ -14,7 +14,10 @@ from spanproof.errors import TraceError
 from spanproof.formats.otlp import json_texts
 from spanproof.formats.otlp.json_parts import SpanTexts, join_documents
 from spanproof.formats.otlp.outline import read_outline, select_items
-from spanproof.formats.otlp.wire import block, fixed32, fixed64, key_value, number, text
+from spanproof.formats.otlp.wire import block, double, fixed32, fixed64, key_value, number, text
+from spanproof.vocabulary.metrics import METRIC_FIELDS
+from spanproof.vocabulary.otlp import Message
+from spanproof.vocabulary.protobuf import varint
 
 pytestmark = pytest.mark.kernels
 
@@ -79,14 +82,32 @@ def test_a_double_is_its_shortest_digits():
     assert spelt == [b"1.0", b"-0.0", b"5e-324", b'"Infinity"', b'"-Infinity"', b'"NaN"']
 
 
+@pytest.mark.parametrize("chunk_bytes", [1, 100, 2**18])
+def test_lists_of_numbers_go_on_in_the_next_chunk(monkeypatch, chunk_bytes):
+    monkeypatch.setattr(json_texts, "_CHUNK_BYTES", chunk_bytes)
+    speller, counts = json_texts.Speller(METRIC_FIELDS), [0, 2**64 - 1, *range(120, 160)]
+    buckets = number(1, 5) + block(2, b"".join(map(varint, counts)))  # −3 is 5 in zig-zag
+    assert json.loads(speller.write(buckets, Message.POSITIVE)) == {
+        "offset": -3,
+        "bucketCounts": [*map(str, counts)],
+    }
+    bounds = np.arange(40.0)
+    point = double(5, 0.0) + block(6, bytes(8 * 41)) + block(7, bounds.astype("<f8").tobytes())
+    assert json.loads(speller.write(point, Message.HISTOGRAM_POINT)) == {
+        "sum": 0.0,
+        "bucketCounts": ["0"] * 41,
+        "explicitBounds": bounds.tolist(),
+    }
+
+
 def test_texts_that_grow_when_they_are_escaped():
     compare(wrap(text(5, "".join(map(chr, range(300)))) + key_value(9, "\0" * 3000, '"\\')))
 
 
 def test_what_the_kernel_leaves_keeps_its_place():
-    double, name = key_value(9, "ratio", 0.1), text(5, "work")
+    ratio, name = key_value(9, "ratio", 0.1), text(5, "work")
     twice = text(3, "old") + text(3, "new")
-    spans = double * 400, double + name + double, block(15, number(3, 2)) + block(15, text(2, "no"))
+    spans = ratio * 400, ratio + name + ratio, block(15, number(3, 2)) + block(15, text(2, "no"))
     requests = [wrap(span, scope, scope) for span in spans for scope in (twice, b"")]
     compare(b"".join(requests))
     compare(b"".join(requests), random.Random(1))
