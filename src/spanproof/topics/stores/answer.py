@@ -107,24 +107,35 @@ def consistency(
             passed.append(name)
             continue
         how.announce(f"checking {name}")
-        about = levels
-        if kind is None and not len(each.history):  # nothing says what the object is
-            about = [level for level in levels if level in levels_of(each.history.object)]
-        answers = each.decide(about, budget)
-        judged = Judged(
-            id=each.id,
-            path=each.path,
-            history=each.history,
-            answers=answers,
-            asked=tuple(answers) if about else _strongest(each.history, answers),
-            notes=each.notes,
-            assumptions=tuple(a for a in _assumed(each, answers) if a.about not in said),
-            untested=untested(each.history),
-        )
-        found.append(replace(judged, notes=(*judged.notes, *apart(judged))))
+        found.append(_judge(each, levels, budget, said, is_kind_given=kind is not None))
     if not found:
         raise UsageError(*_nothing(list(ids), passed))
     return tuple(found)
+
+
+def _judge(
+    found: Found,
+    levels: Collection[str],
+    budget: Budget | None,
+    said: Collection[str],
+    *,
+    is_kind_given: bool,
+) -> Judged:
+    """Decide the levels for one history. `said` names the assumptions that the caller made."""
+    if not is_kind_given and not len(found.history):  # nothing says what the object is
+        levels = [level for level in levels if level in levels_of(found.history.object)]
+    answers = found.decide(levels, budget)
+    judged = Judged(
+        id=found.id,
+        path=found.path,
+        history=found.history,
+        answers=answers,
+        asked=tuple(answers) if levels else _strongest(found.history, answers),
+        notes=found.notes,
+        assumptions=tuple(a for a in _assumed(found, answers) if a.about not in said),
+        untested=untested(found.history),
+    )
+    return replace(judged, notes=(*judged.notes, *apart(judged)))
 
 
 def _assumed(found: Found, answers: dict[str, Answer]) -> Iterator[Assumption]:
