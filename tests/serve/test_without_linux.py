@@ -13,27 +13,11 @@ from tests.support.paths import ROOT
 from tests.support.server import PATIENCE_S
 from tests.support.without_linux import make_python
 
-from spanproof.serve.dev.descendants import Descendants, Process, read_table, select
+from spanproof.serve.dev.descendants import Descendants, Process, select
 
 pytestmark = pytest.mark.integration
 
-on_linux = pytest.mark.skipif(
-    sys.platform != "linux" or not Path("/bin/ps").exists(), reason="needs Linux, with ps"
-)
-
-
-def test_a_table_of_ps_is_read_without_zombies():
-    text = (
-        "    1     0 Ss   Fri Jan  1 09:30:00 2027     /sbin/launchd\n"
-        "  501     1 S+   Mon Jan 11 09:31:07 2027     python my app.py A=b c RUN=1f HOME=/\n"
-        "  502   501 Z    Mon Jan 11 09:31:08 2027     (sh)\n"
-        "  503     1 S    Mon Jan 11 09:31:09 2027     node OTHER_RUN=1f RUN=1f0\n"
-    )
-    assert [*read_table(text, "RUN=1f")] == [
-        Process(1, 0, "Fri Jan 1 09:30:00 2027"),
-        Process(501, 1, "Mon Jan 11 09:31:07 2027", is_marked=True),
-        Process(503, 1, "Mon Jan 11 09:31:09 2027"),
-    ]
+on_linux = pytest.mark.skipif(sys.platform != "linux", reason="needs Linux")
 
 
 @pytest.mark.parametrize(
@@ -46,7 +30,7 @@ def test_a_table_of_ps_is_read_without_zombies():
 )
 def test_an_orphan_and_its_child_are_found_by_an_earlier_look_or_the_mark(orphan, is_ours):
     table = [Process(3, 7), Process(1, 0), Process(5, 1), Process(6, 5), Process(8, 1), orphan]
-    found = [one.pid for one in select(table, 5, {(7, "then")})]
+    found = [one.pid for one in select(table, 5, {"then"})]
     assert found == ([6, 7, 3] if is_ours else [6])
 
 
@@ -64,9 +48,9 @@ def test_under_emulation_an_orphan_is_found_by_its_mark():
     with subprocess.Popen(["sh", "-c", script], env={"RUN": "1f"}, **pipes) as parent:
         orphan = int(parent.stdout.readline())
         parent.wait()
-        descendants.mark = "RUN=1"
+        descendants.mark = "RUN", "1"
         assert orphan not in descendants.find()
-        descendants.mark = "RUN=1f"
+        descendants.mark = "RUN", "1f"
         assert orphan in descendants.find()
 
 

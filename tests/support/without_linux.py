@@ -1,7 +1,7 @@
 """Switches Linux off in a Python, which then takes the branches that it takes on macOS.
 
 `sys.platform` is "darwin", /proc and /sys cannot be read, and the standard library lacks the names
-that it has only on Linux. The kernel is still Linux, and `ps` is that of procps.
+that it has only on Linux. The kernel is still Linux, and psutil may read /proc.
 """
 
 import os
@@ -39,6 +39,8 @@ def switch_off():
 
     if sys.platform != "linux":
         return
+    import psutil  # noqa: F401 - as above
+
     sysconfig.get_config_vars()  # their file is named after the platform
     sys.platform = "darwin"
     for module, names in _ONLY_ON_LINUX.items():
@@ -54,7 +56,9 @@ def switch_off():
 def _intercept(event, values):
     if event in ("open", "os.listdir", "os.scandir"):
         if str(values[0]).split("/")[:2] in (["", "proc"], ["", "sys"]):
-            raise FileNotFoundError(2, "No such file or directory", values[0])
+            caller = sys._getframe(1).f_globals["__name__"]
+            if not caller.startswith("psutil"):
+                raise FileNotFoundError(2, "No such file or directory", values[0])
     elif event == "subprocess.Popen" and "supervisor.py" in (words := values[1]):
         words.insert(words.index("supervisor.py"), __file__)  # it runs without `site`
 
@@ -62,6 +66,7 @@ def _intercept(event, values):
 if __name__ == "__main__":
     import runpy
 
+    sys.path.append(os.environ["SPANPROOF_LIBRARIES"])
     switch_off()
     del sys.argv[0]
     runpy.run_path(sys.argv[0], run_name="__main__")

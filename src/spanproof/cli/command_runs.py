@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from spanproof.serve.server import Server
     from spanproof.serve.status import Status
 
-_LIBRARIES: Final = ("starlette", "uvicorn", "httptools", "grpc")
+_LIBRARIES: Final = ("starlette", "uvicorn", "httptools", "grpc", "psutil")
 
 Receive = Callable[[Path, Path, ExitStack], tuple["Ending", Callable[[], int]]]
 """Gets the store's directory, a temporary one, and a stack that ends between the check and the

@@ -112,9 +112,9 @@ def _receive(
     from spanproof.serve.dev.java.launching import add_agent
     from spanproof.serve.dev.keys import share_key
     from spanproof.serve.dev.ownership import claim_folder
+    from spanproof.serve.dev.process_watch import watch_processes
     from spanproof.serve.dev.spool import Spool
     from spanproof.serve.dev.terminal import Terminal
-    from spanproof.serve.dev.unprobed import watch_processes
     from spanproof.serve.faults.reading import StoredFaults
     from spanproof.serve.server import Server
 

@@ -15,8 +15,7 @@ from tests.support.judged_store import SECOND, START, judged_store, make_options
 from tests.support.request_worlds import Script
 
 from spanproof.formats.store.records import Record
-from spanproof.serve.dev import restarts, versions
-from spanproof.serve.dev.processes import list_servers
+from spanproof.serve.dev import processes, restarts, versions
 from spanproof.serve.dev.restarts import Restarts, Run
 from spanproof.serve.edits import history
 from spanproof.serve.json_requests import convert_json
@@ -76,7 +75,7 @@ def shop(tmp_path, monkeypatch):
     plan, run = options.plan.adapt_to_development(project), Run(0, START, project)
     with judged_store(tmp_path / "store", replace(options, plan=plan, run=run)) as store:
         shop = Shop(store, project)
-        monkeypatch.setattr(restarts, "list_servers", lambda _pid: dict(shop.starts))
+        monkeypatch.setattr(processes, "list_servers", lambda _pid: dict(shop.starts))
         monkeypatch.setattr(restarts, "read_times", lambda paths: [*map(shop.edits.get, paths)])
         monkeypatch.setattr(history, "read_change_time", lambda status: status.st_mtime_ns)
         yield shop
@@ -200,7 +199,7 @@ def test_a_server_without_an_sdk_is_told_so_and_may_be_interrupted(
     before_ns = time.time_ns()
     with running("--", "./go", "run", ".") as process:
         live = read_until(process, "help:")
-        [started_ns] = list_servers(process.pid).values()
+        [started_ns] = processes.list_servers(process.pid).values()
         os.killpg(process.pid, signal.SIGINT)
         ending = process.stderr.read()
         assert process.wait() == (status if is_kept else 3)

@@ -11,6 +11,7 @@ import subprocess
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, Protocol, Self
 
@@ -60,10 +61,13 @@ class Supervised:
         self._replies = self._channel.makefile("rb")
         # Its command line does not name spanproof, so that it survives `pkill -9 -f spanproof`.
         python = [os.path.realpath(sys.executable), "-I", "-S", "-X", f"utf8={sys.flags.utf8_mode}"]
+        psutil = find_spec("psutil")
+        assert psutil is not None  # `require_server` has checked it
         with theirs:
             self._supervisor = subprocess.Popen(  # noqa: S603 - a fixed command
                 [*python, "supervisor.py", str(theirs.fileno()), str(os.getpgrp())],
                 cwd=Path(__file__).parent,
+                env={**os.environ, "SPANPROOF_LIBRARIES": str(Path(str(psutil.origin)).parents[1])},
                 pass_fds=[theirs.fileno()],
                 process_group=0 if os.getpgrp() else None,  # ours may lie outside a container
             )

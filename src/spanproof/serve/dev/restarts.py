@@ -13,12 +13,12 @@ from __future__ import annotations
 import os
 import re
 import time
+from collections.abc import Hashable
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from spanproof.formats.store.records import Record
 from spanproof.report.project.files import is_source
-from spanproof.serve.dev.processes import list_servers
 from spanproof.serve.dev.versions import list_own_files, make_version, read_times
 from spanproof.vocabulary.calls import STARTED
 
@@ -50,7 +50,7 @@ class Restarts:
 
     def __init__(self, run: Run) -> None:
         self._run = run
-        self._starts: dict[tuple[str, int], int] = {}  # of each server that it has seen
+        self._starts: dict[Hashable, int] = {}  # of each server that it has seen
         self._versions: dict[int, int] = {}  # by start
         self._looked_ns = self._named_start_ns = 0
 
@@ -69,6 +69,8 @@ class Restarts:
         return self._versions[start_ns]
 
     def _find_start(self, arrival_ns: int) -> int:
+        from spanproof.serve.dev.processes import list_servers  # it loads psutil
+
         if arrival_ns > self._looked_ns:
             self._looked_ns = time.time_ns()
             self._starts = list_servers(self._run.pid) | self._starts

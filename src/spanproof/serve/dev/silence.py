@@ -9,7 +9,6 @@ from contextlib import contextmanager
 from typing import Final
 
 from spanproof.serve import sdk_files
-from spanproof.serve.dev.processes import list_servers
 from spanproof.serve.dev.programs import COMPILED, Program
 from spanproof.serve.dev.setups import go, java, rust
 from spanproof.serve.dev.setups.project import Lack, ProjectFiles
@@ -93,6 +92,8 @@ def hint_at_setup(
 
     def watch() -> None:
         while not stopping.wait(_PERIOD_S) and is_silent():
+            from spanproof.serve.dev.processes import list_servers  # it loads psutil
+
             if list_servers(os.getpid()):
                 lack = explain_silence(program, has_probe=False)
                 if lack.is_certain and is_silent():

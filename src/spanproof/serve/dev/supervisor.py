@@ -9,8 +9,8 @@ misses. The command is in the group of `dev`, and so keeps the terminal. The par
 Its limits count the own time of the processes that it waits for (`guards/stopwatch.py`), so that a
 busy machine gets none of them killed.
 
-It is a script that needs only those two modules and the standard library. Each message is a line of
-JSON:
+It is a script that needs only those two modules, the standard library and psutil, whose folder is
+in SPANPROOF_LIBRARIES. Each message is a line of JSON:
 
     from dev   ["folder", PATH]   ["start", WORDS, ENVIRONMENT, CWD]   ["signal", NUMBER]
     to dev     ["failed", ERRNO]   ["started"]   ["ended", STATUS, PROCESSES THAT HAD TO BE ENDED]
@@ -34,6 +34,7 @@ from typing import Any, Final
 
 if __name__ == "__main__":  # it runs without `site`
     sys.path.append(str(Path(__file__).absolute().parents[3]))
+    sys.path.append(os.environ["SPANPROOF_LIBRARIES"])
 
 from spanproof.guards.stopwatch import Shares, Stopwatch, read_family, read_processes
 from spanproof.serve.dev.descendants import Descendants
@@ -114,8 +115,8 @@ class _Supervisor:
 
     def _start(self, words: list[str], environment: dict[str, str], folder: str) -> None:
         if not self._is_subreaper:
-            self._descendants.mark = f"{_MARK}={(value := os.urandom(8).hex())}"
-            environment[_MARK] = value
+            environment[_MARK] = os.urandom(8).hex()
+            self._descendants.mark = _MARK, environment[_MARK]
         try:
             self._command = subprocess.Popen(  # noqa: S603 - the user's own command
                 words,

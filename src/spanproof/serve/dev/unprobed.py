@@ -1,21 +1,20 @@
 """Names the Node and Python processes of the application that have no probe.
 
 A probe follows most ways in which its process starts another (`probe/node/children.cjs`,
-`probe/children.py`), but not a shell's script, for example. Only Linux shows the rest.
-Source: proc(5).
+`probe/children.py`), but not a shell's script, for example.
 """
 
 from __future__ import annotations
 
 import os
 import re
-import threading
-import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
+from functools import lru_cache
 from itertools import pairwise
 from pathlib import Path
 from typing import Final
+
+import psutil
 
 from spanproof.probe.commands import INTERPRETER
 from spanproof.probe.lost_children import describe_lost
@@ -24,8 +23,7 @@ from spanproof.serve.dev.processes import describe_activity, list_descendants
 
 REMEDY: Final = 'pass NODE_OPTIONS on to it, and add options as in NODE_OPTIONS="$NODE_OPTIONS …"'
 _CAUSE: Final = "is not traced: what started it has dropped or replaced NODE_OPTIONS"
-_PERIOD_MIN_S, _PERIOD_MAX_S = 0.05, 0.5  # a script may soon be over
-_LOAD_MAX: Final = 0.02  # the share of a processor that looking more often may take
+_NODE: Final = re.compile(r"node(?:js|-?\d+)?(?:\.exe)?")
 # These listen only for their own processes, or serve no code of the application.
 _TOOL: Final = (
     r"/node_modules/(?:@(?:playwright|storybook|vitest)/[^/]+|browser-sync|concurrently|corepack"
@@ -33,29 +31,6 @@ _TOOL: Final = (
     r"|storybook|tsx|turbo|typescript|webpack(?:-cli|-dev-server)?|yarn)/"
 )
 _VALUED: Final = frozenset({"-r", "--require", "--import", "--loader", "--env-file", "-C"})
-
-
-@contextmanager
-def watch_processes(report: Callable[[str], None]) -> Iterator[None]:
-    """Within `with`, a thread calls `report` with a sentence for each such process."""
-    stopping = threading.Event()
-
-    def watch() -> None:
-        period = _PERIOD_MIN_S
-        while not stopping.wait(period):
-            began = time.thread_time()
-            for sentence in describe_unprobed(os.getpid()):
-                report(sentence)
-            cost = time.thread_time() - began
-            period = min(max(cost / _LOAD_MAX, _PERIOD_MIN_S), _PERIOD_MAX_S)
-
-    thread = threading.Thread(target=watch, name="unprobed", daemon=True)
-    thread.start()
-    try:
-        yield
-    finally:
-        stopping.set()
-        thread.join()
 
 
 def names_process(loss: str) -> bool:
@@ -66,55 +41,55 @@ def names_process(loss: str) -> bool:
 def describe_unprobed(root: int) -> list[str]:
     """Return a sentence for each script that runs so below this process."""
     sentences = []
-    for process in list_descendants(Path("/proc", str(root))):
-        with suppress(OSError):  # it has ended, or belongs to another user
-            program = (process / "exe").readlink().name
-            if re.fullmatch(r"node(?:js|-?\d+)?", program):
+    for pid in _list_family(root, tuple(psutil.pids())):
+        with suppress(psutil.Error, OSError):  # it has ended, or belongs to another user
+            process = psutil.Process(pid)  # anew, since it remembers its program
+            program = Path(process.exe()).name
+            if _NODE.fullmatch(program):
                 sentences.append(_describe_node(process))
             elif INTERPRETER.fullmatch(program):
                 sentences += _describe_python(process)
     return [*filter(None, sentences)]
 
 
-def _describe_python(process: Path) -> list[str]:
-    words, environment = _read_words(process / "cmdline"), _read_environment(process)
-    if not words or words == _read_words(Path("/proc/self/cmdline")):  # a fork of `dev`
+@lru_cache(1)
+def _list_family(root: int, _all_pids: tuple[int, ...]) -> list[int]:
+    """The whole table is read again only when a process has come or gone."""
+    return [process.pid for process in list_descendants(root)]
+
+
+def _describe_python(process: psutil.Process) -> list[str]:
+    words, environment = _read_words(process), process.environ()
+    if not words or words == _read_words(psutil.Process()):  # a fork of `dev`
         return []
-    parent = (process / "stat").read_bytes().rpartition(b")")[2].split()[1].decode()
-    if words == _read_words(Path("/proc", parent, "cmdline")):
+    if words == _read_words(psutil.Process(process.ppid())):
         return []  # a fork, as that of the supervisor in the project's folder before the command
-    sentences = describe_lost(words, environment, str((process / "cwd").readlink()))
+    sentences = describe_lost(words, environment, process.cwd())
     # The environment is empty while a process starts another program or ends.
-    is_steady = sentences and environment == _read_environment(process)
-    return sentences if is_steady and words == _read_words(process / "cmdline") else []
+    is_steady = sentences and environment == process.environ()
+    return sentences if is_steady and words == _read_words(process) else []
 
 
-def _describe_node(process: Path) -> str:
-    environment = _read_environment(process)
-    words = _read_words(process / "cmdline")
+def _describe_node(process: psutil.Process) -> str:
+    environment, words = process.environ(), _read_words(process)
     # Both are empty while a process starts or ends.
     if not words or has_probe(" ".join([environment.get("NODE_OPTIONS", ""), *words])):
         return ""
     script = _find_script(words)
-    if re.search(_TOOL, os.path.realpath(process / "cwd" / script)):
+    if re.search(_TOOL, os.path.realpath(Path(process.cwd(), script)).replace(os.sep, "/")):
         return ""
     if not (activity := describe_activity(process, {**os.environ, **environment})):
         return ""
     return f"the Node process of {script} {activity}, but {_CAUSE}"
 
 
-def _read_environment(process: Path) -> dict[str, str]:
-    pairs = (pair.partition("=") for pair in _read_words(process / "environ"))
-    return {name: value for name, _, value in pairs}
-
-
-def _read_words(file: Path) -> list[str]:
-    return [*filter(None, os.fsdecode(file.read_bytes()).split("\0"))]
+def _read_words(process: psutil.Process) -> list[str]:
+    return [*filter(None, process.cmdline())]
 
 
 def _find_script(words: list[str]) -> str:
     """Only a file is named, since other arguments may be secret. A title replaces all words."""
-    if len(words) == 1:
+    if len(words) == 1 or not _NODE.fullmatch(Path(words[0]).name):  # psutil may split a title
         return words[0].partition(" ")[0]
     for before, word in pairwise(words):
         if before in ("-e", "--eval", "-p", "--print"):
