@@ -12,8 +12,8 @@ import numpy as np
 
 from spanproof.arrays import Int32
 from spanproof.kernels.closure import topological_order
-from spanproof.kernels.event_graph import by_cause
 from spanproof.kernels.isolation_order import shortest_path
+from spanproof.order.graph import sorted_edges
 from spanproof.table.components import find_strong
 
 KNOWN: Final = -2  # `why` of an edge that the history itself says
@@ -48,19 +48,12 @@ class Events:
 
     def successors(self, edges: Edges) -> tuple[Int32, Int32]:
         """Offsets, and what comes after each event."""
-        return sorted_by(edges.earlier, edges.later, self.size)
+        return sorted_edges(self.size, edges.earlier, edges.later)
 
     def order(self, indptr: Int32, target: Int32) -> Int32:
         """Events so that every edge leads on; fewer than there are if that cannot be."""
         order = np.empty(self.size, np.int32)
         return order[: topological_order(indptr, target, order, np.zeros(self.size, np.int32))]
-
-
-def sorted_by(cause: Int32, effect: Int32, size: int) -> tuple[Int32, Int32]:
-    """Effects by their causes, with offsets."""
-    indptr, target = np.zeros(size + 2, np.int32), np.empty(cause.size, np.int32)
-    by_cause(cause, effect, indptr, target)
-    return indptr[:-1], target
 
 
 class Maze:

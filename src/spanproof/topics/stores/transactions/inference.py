@@ -15,8 +15,9 @@ import numpy.typing as npt
 from spanproof.arrays import Int32, Int64
 from spanproof.guards.budget import check_deadline
 from spanproof.kernels import isolation_order
+from spanproof.order.graph import sorted_edges
 from spanproof.topics.stores.decision import Budget
-from spanproof.topics.stores.transactions.events import KNOWN, Edges, Events, Maze, sorted_by
+from spanproof.topics.stores.transactions.events import KNOWN, Edges, Events, Maze
 from spanproof.topics.stores.transactions.levels import (
     CAUSAL,
     Clash,
@@ -77,7 +78,7 @@ class Following:
         self.chain, self.place = np.empty(n, np.int32), np.empty(n, np.int32)
         self.n_chains = isolation_order.chains(
             self.rule.width, self.order, observed.before(),
-            *sorted_by(edges.later, edges.earlier, self.events.size),
+            *sorted_edges(self.events.size, edges.later, edges.earlier),
             self.chain, self.place, np.ones(n, np.int32),
         )  # fmt: skip
         needed = 4 * self.events.size * self.n_chains

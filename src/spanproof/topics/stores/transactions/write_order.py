@@ -15,8 +15,9 @@ import numpy as np
 from spanproof.arrays import Int32, Int64
 from spanproof.guards.budget import check_deadline
 from spanproof.kernels.isolation_search import FOUND, HEAD, MOST, NONE, STEPS, USED, search
+from spanproof.order.graph import sorted_edges
 from spanproof.topics.stores.decision import Budget
-from spanproof.topics.stores.transactions.events import Events, Maze, sorted_by
+from spanproof.topics.stores.transactions.events import Events, Maze
 from spanproof.topics.stores.transactions.inference import (
     SATURATION,
     Following,
@@ -70,8 +71,8 @@ class Search:
         q, width, size = self._questions, self._state.rule.width, self._state.events.size
         n, m, known = len(q), q.literal.size, self._known
         graph = (
-            *sorted_by(known.earlier, known.later, size),
-            *sorted_by(known.later, known.earlier, size),
+            *sorted_edges(size, known.earlier, known.later),
+            *sorted_edges(size, known.later, known.earlier),
             *(q.first, q.earlier, q.later, q.literal),
             *((q.one + 1) * width - 1, (q.other + 1) * width - 1),
         )
