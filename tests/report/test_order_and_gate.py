@@ -282,7 +282,7 @@ def test_no_code_above_the_topics_names_a_code(package):
         for node in ast.walk(ast.parse(path.read_text()))
         if isinstance(node, ast.Constant) and node.value in BUILT_IN.list_codes()
     }
-    frozen = "subjects.py", "keys_in_tests.py"  # they describe releases
+    frozen = "subjects.py", "keys_in_tests.py", "revisions.py"  # they describe releases
     assert {one for one in named if one[0] not in frozen} == set()
 
 
