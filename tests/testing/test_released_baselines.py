@@ -4,13 +4,14 @@ import json
 import shutil
 import subprocess
 import sys
+import time
 
 import pytest
 from tests.support.dev_runs import DEV
-from tests.support.doors import wait_until
 from tests.support.inner_pytest import run_pytest
+from tests.support.judged_store import judged_store, make_options
 from tests.support.paths import ROOT
-from tests.support.server import PATIENCE_S, clean_environment, running_server
+from tests.support.server import PATIENCE_S, clean_environment
 
 pytestmark = pytest.mark.integration
 
@@ -81,12 +82,10 @@ def test_the_mutes_of_a_suite_still_match(project):
         check=False,
     )
     shutil.copy(project / "shelves.7cdb52b9.mutes", project / "data/decisions.json")
-    with running_server(project / "data") as server:
-
-        def list_states():
-            return [
-                (one["code"], one["state"]) for one in server.get_json("/api/findings")["findings"]
-            ]
-
-        wait_until(lambda: ("pattern.duplicate_query", "muted") in list_states())
-        assert {("pattern.n_plus_one", state) for state in ("muted", "open")} <= {*list_states()}
+    with judged_store(project / "data", make_options(only="pattern")) as store:
+        store.now = time.time_ns()
+        store.settle(1000)
+        states = [(one.code, one.state) for one in store.findings]
+    assert ("pattern.duplicate_query", "muted") in states
+    assert states.count(("pattern.n_plus_one", "muted")) == 1
+    assert ("pattern.n_plus_one", "open") in states
