@@ -309,6 +309,7 @@ def test_an_answer_that_ran_out_of_room_says_so(store, monkeypatch):
         ("v3/traces", {"query.filter": "{}"}, "is not supported"),
         ("v3/operations", {}, "service is required"),
         ("v3/operations", {"service": "a", "span_kind": "x"}, "malformed parameter span_kind"),
+        ("traces", {"end": ["", "soon"]}, "malformed parameter end"),
         ("traces", {"tag": "error"}, "expected key:value"),
         ("traces", {"start": "2", "end": "1"}, "ends before it starts"),
         ("traces", {"minDuration": "2s", "maxDuration": "1s"}, "greater than the maximum"),

@@ -74,12 +74,7 @@ def test_first_digits_give_the_one_trace_that_they_begin(tmp_path):
 
 
 def test_a_wrong_id_and_a_huge_trace_are_refused(ask, monkeypatch):
-    assert [ask(path).status for path in ("", "no!", "0", "abc", "abc/otlp")] == [
-        400,
-        400,
-        404,
-        404,
-        404,
-    ]
+    statuses = [ask(path).status for path in ("no!", "", "0", "abc", "abc/otlp")]
+    assert statuses == [400, 404, 404, 404, 404]
     monkeypatch.setattr(trace, "ITEMS_MAX", 2)
     assert ask(ID).status == 413

@@ -232,7 +232,7 @@ def read_text(given: QueryParams, name: str) -> str:
 
 def _read(given: QueryParams, name: str, parse: Callable[[str], T], default: T) -> T:
     for spelling in (name, snake_case(name)):
-        if text := next(iter(given.getlist(spelling)), ""):
+        if text := next(filter(None, given.getlist(spelling)), ""):
             try:
                 return parse(text)
             except ValueError as error:
