@@ -30,6 +30,7 @@ from spanproof.serve.web import error_response
 from spanproof.serve.wrong_paths import explain_http_path, is_http_export
 
 OVER_LIMIT: Final = "over_limit"  # in a connection's state: it is one too many
+_HEADERS: Final = "joined_headers"  # in a request's scope; see `_join_headers`
 _SIGNALS: Final = {"/v1/traces": "traces", "/v1/metrics": "metrics", "/v1/logs": "logs"}
 _INLINE_BYTES_MAX: Final = 1 << 20  # about 2 ms; a thread would cost a small request more
 # Each kind of work has its own threads, so that it never waits behind a slower kind.
@@ -116,31 +117,29 @@ class Application:
             threads.shutdown(wait=False, cancel_futures=True)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        scope["app"], scope["headers"] = self, _join_headers(scope)
+        scope["app"], scope[_HEADERS] = self, _join_headers(scope)
         scope["path"] = scope["raw_path"].decode("latin-1")  # a parameter may contain %2F
-        request = Request(scope)
 
         async def send_safely(message: Message) -> None:
             if message["type"] == "http.response.start":
-                _add_headers(request, message)
+                _add_headers(scope, message)
             await send(message)
 
-        dispatch = self._dispatch_with_cors if self._needs_cors(request) else self._dispatch
+        dispatch = self._dispatch_with_cors if self._needs_cors(scope) else self._dispatch
         await dispatch(scope, receive, send_safely)
 
-    def _needs_cors(self, request: Request) -> bool:
+    def _needs_cors(self, scope: Scope) -> bool:
         """A foreign preflight goes to the guard instead, which counts it and tells the user."""
-        if request.method == "OPTIONS":
-            return self._access.shares_with(request.headers.get("origin", ""))
+        if scope["method"] == "OPTIONS":
+            return self._access.shares_with(scope[_HEADERS].get("origin", ""))
         return bool(self._access.allowed_origins)
 
     async def _dispatch(self, scope: Scope, receive: Receive, send: Send) -> None:
-        request = Request(scope, receive)
         try:
             if scope["path"] in _SIGNALS:
-                response = await self._answer_export(request, {})
+                response = await self._answer_export(Request(scope, receive), {})
                 await response(scope, receive, send)
-            elif _GZIP_FORBIDDEN.search(request.headers.get("accept-encoding", "")):
+            elif _GZIP_FORBIDDEN.search(scope[_HEADERS].get("accept-encoding", "")):
                 await self._site(scope, receive, send)
             else:
                 await self._compressing_site(scope, receive, send)
@@ -199,24 +198,24 @@ class Application:
 
     def _check_host(self, request: Request) -> None:
         """Browsers always send one. TrustedHostMiddleware cannot allow every IP address."""
-        host = request.headers.get("host")
+        host = request[_HEADERS].get("host")
         if host is not None and not self._access.accepts_host(host):
             raise RefusalError(Reason.FORBIDDEN, "this Host is not allowed; see --allow-host")
 
     def _check_origin(self, request: Request) -> None:
         """CORS only hides an answer from a page; this stops the request."""
-        origin, host = request.headers.get("origin"), request.headers.get("host", "")
+        origin, host = request[_HEADERS].get("origin"), request[_HEADERS].get("host", "")
         if origin is not None and not self._access.accepts_origin(origin, host):
             raise RefusalError(Reason.FORBIDDEN, "this Origin is not allowed; see --allow-origin")
 
     def _admit(self, request: Request) -> None:
-        if not self._access.accepts_authorization(request.headers.get("authorization", "")):
+        if not self._access.accepts_authorization(request[_HEADERS].get("authorization", "")):
             raise RefusalError(Reason.UNAUTHENTICATED, "the bearer token is missing or wrong")
         if request["state"][OVER_LIMIT]:
             raise RefusalError(Reason.OVERLOADED, "too many connections are open")
 
     async def _export(self, request: Request, signal: str, media_type: str) -> Reply:
-        compression = request.headers.get("content-encoding", "").lower() or "identity"
+        compression = request[_HEADERS].get("content-encoding", "").lower() or "identity"
         _check_export(request.method, media_type, compression)
         with self._receiver.reserve() as reservation:
             body = await self._read_body(request, reservation)
@@ -234,9 +233,9 @@ class Application:
 
         Source: W3C, Fetch Metadata Request Headers, "The Sec-Fetch-Site HTTP Request Header".
         """
-        site = request.headers.get("sec-fetch-site", "")
+        site = request[_HEADERS].get("sec-fetch-site", "")
         is_foreign = "cross-site" in site or "same-site" in site  # unknown values are ignored
-        if is_foreign and not self._access.shares_with(request.headers.get("origin", "")):
+        if is_foreign and not self._access.shares_with(request[_HEADERS].get("origin", "")):
             message = "requests from other sites are not allowed; see --allow-origin"
             raise RefusalError(Reason.FORBIDDEN, message)
         if _read_media_type(request) not in route.media_types:
@@ -264,7 +263,7 @@ class Application:
         """Starlette's own limit on a body knows neither the shared budget nor a deadline."""
         limits = self._receiver.limits
         with suppress(ValueError):  # the body is measured as it arrives, too
-            limits.check_size(int(request.headers.get("content-length", 0)))
+            limits.check_size(int(request[_HEADERS].get("content-length", 0)))
         body = bytearray()
         try:
             async with asyncio.timeout(limits.body_seconds):
@@ -318,25 +317,25 @@ def _refuse_path_or_method(by_method: Mapping[str, Route]) -> Response:
 
 
 def _read_media_type(request: Request) -> str:
-    return request.headers.get("content-type", "").partition(";")[0].strip().lower()
+    return request[_HEADERS].get("content-type", "").partition(";")[0].strip().lower()
 
 
-def _join_headers(scope: Scope) -> list[tuple[bytes, bytes]]:
+def _join_headers(scope: Scope) -> dict[str, str]:
     """Starlette reads the first of repeated headers, but a guard must not judge one of two."""
-    headers: dict[bytes, bytes] = {}
-    for name, padded in scope["headers"]:
-        value = padded.strip(b" \t")
-        headers[name] = b"%s, %s" % (headers[name], value) if name in headers else value
-    return list(headers.items())
+    headers: dict[str, str] = {}
+    for raw_name, raw_value in scope["headers"]:
+        name, value = raw_name.decode("latin-1"), raw_value.decode("latin-1").strip(" \t")
+        headers[name] = f"{headers[name]}, {value}" if name in headers else value
+    return headers
 
 
-def _add_headers(request: Request, start: Message) -> None:
+def _add_headers(scope: Scope, start: Message) -> None:
     """Add what every answer needs to the message that starts it."""
     is_refused = start["status"] != 200
-    if is_refused or request["path"] not in _SIGNALS:  # not on the hot path
+    if is_refused or scope["path"] not in _SIGNALS:  # not on the hot path
         headers = MutableHeaders(scope=start)
         for name, value in _SAFETY_HEADERS.items():
             headers.setdefault(name, value)  # a browser would enforce both of two policies
     # A client that waits for "100 Continue" may or may not send its body after a refusal.
-    if request["state"][OVER_LIMIT] or (is_refused and "expect" in request.headers):
+    if scope["state"][OVER_LIMIT] or (is_refused and "expect" in scope[_HEADERS]):
         MutableHeaders(scope=start)["connection"] = "close"
