@@ -81,6 +81,7 @@ def test_a_new_bug_in_a_stream_or_another_server_fails(tmp_path):
     edits = {
         "FROM novel": ('load("book")', 'load("novel")'),
         "GET /writers/": ("authors", "writers"),
+        "the upload broke off": ("export broke", "upload broke"),
         "GET /download": ("export", "download"),
         "no such table: elsewhere": ("nowhere", "elsewhere"),
     }
