@@ -106,7 +106,7 @@ def _add_network(add: _Add, *, is_temporary: bool) -> None:
         "--max-connections",
         type=rows,
         metavar="N",
-        help="the most connections to each port at one time (default: 400)",
+        help="the most connections to each port and address at one time (default: 400)",
     )
 
 

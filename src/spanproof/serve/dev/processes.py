@@ -56,7 +56,7 @@ def describe_activity(process: psutil.Process, environment: Mapping[str, str]) -
     is_connected = False
     for end in process.net_connections("all"):
         if isinstance(end.laddr, str):  # a Unix socket, of which only the server's end has a path
-            if end.laddr and end.type == socket.SOCK_STREAM:
+            if end.laddr and end.type == socket.SOCK_STREAM:  # type: ignore[unreachable]  # the stubs lack them
                 return "listens for requests"
         elif end.status == psutil.CONN_LISTEN and end.laddr.port != _INSPECTOR_PORT:
             return "listens for requests"

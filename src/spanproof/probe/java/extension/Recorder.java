@@ -39,7 +39,7 @@ import spanproof.starter.Hooks;
 public final class Recorder implements AutoConfigurationCustomizerProvider, ExtendedSpanProcessor {
   private static final String SCOPE = "spanproof.java";
   private static final AttributeKey<String> SYSTEM = stringKey("db.system.name");
-  private static final AttributeKey<String> FORMER_SYSTEM = stringKey("db.system");
+  private static final AttributeKey<String> OLD_SYSTEM = stringKey("db.system");
 
   private volatile boolean isOff;
 
@@ -95,7 +95,7 @@ public final class Recorder implements AutoConfigurationCustomizerProvider, Exte
     if (!isCall) {
       return;
     }
-    if (span.getAttribute(FORMER_SYSTEM) == null && span.getAttribute(SYSTEM) == null) {
+    if (span.getAttribute(OLD_SYSTEM) == null && span.getAttribute(SYSTEM) == null) {
       Stacks.read().describe(span, null);
       return;
     }
