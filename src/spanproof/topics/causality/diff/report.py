@@ -7,7 +7,7 @@ bytes.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from functools import partial
 from typing import Any, Final, TypeVar
 
@@ -165,31 +165,14 @@ def _trace(trace: TraceDiff) -> dict[str, Any]:
         "direct": trace.direct,
         "vanished": [_lone(lone) for lone in trace.vanished],
         "appeared": [_lone(lone) for lone in trace.appeared],
-        "moved": [_both(both) for both in trace.moved],
-        "renamed": [_both(both) for both in trace.renamed],
-        **{
-            kind: [{"earlier": _both(p.earlier), "later": _both(p.later)} for p in pairs]
-            for kind, pairs in trace.pairs.items()
-        },
+        "moved": [asdict(both) for both in trace.moved],
+        "renamed": [asdict(both) for both in trace.renamed],
+        **{kind: [asdict(pair) for pair in pairs] for kind, pairs in trace.pairs.items()},
     }
 
 
 def _lone(lone: Lone) -> dict[str, Any]:
-    return {**_spot(lone.spot), "below": lone.below}
-
-
-def _both(both: Both) -> dict[str, Any]:
-    return {"a": _spot(both.a), "b": _spot(both.b), "shift_ns": both.shift_ns}
-
-
-def _spot(spot: Spot) -> dict[str, Any]:
-    return {
-        "span_id": spot.span_id,
-        "service": spot.service,
-        "name": spot.name,
-        "parent_id": spot.parent_id,
-        "parent": spot.parent,
-    }
+    return {**asdict(lone.spot), "below": lone.below}
 
 
 # -- text

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json as json_text
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import Any, Final
 
 from spanproof.drawing.json_text import written
@@ -114,19 +114,7 @@ def json(report: OrderReport) -> str:
         "edges": report.edges,
         "left_out": report.left_out,
         "circular": report.circular,
-        "traces": [
-            {
-                "id": t.id,
-                "points": t.points,
-                "processes": t.processes,
-                "ordered_pairs": t.ordered_pairs,
-                "concurrent_pairs": t.concurrent_pairs,
-                "reduction_edges": t.reduction_edges,
-                "width": t.width,
-                "height": t.height,
-            }
-            for t in report.traces
-        ],
+        "traces": [asdict(trace) for trace in report.traces],
     }
     if (cone := report.cone) is not None:
         said["span"] = {
