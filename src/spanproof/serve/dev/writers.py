@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import errno
-import os
 import sys
 from pathlib import Path
 
@@ -13,18 +11,9 @@ def read_pid(writer: str) -> int:
 
 
 def has_ended(writer: str) -> bool:
-    try:
-        if sys.platform == "win32":  # where `os.kill` would send Ctrl-C
-            import _winapi
+    import psutil  # late, so that the command does not wait for it
 
-            process = _winapi.OpenProcess(_winapi.SYNCHRONIZE, False, read_pid(writer))
-            state = _winapi.WaitForSingleObject(process, 0)
-            _winapi.CloseHandle(process)
-            return state == _winapi.WAIT_OBJECT_0
-        os.kill(read_pid(writer), 0)
-    except OSError as error:
-        return error.errno in (errno.ESRCH, errno.EINVAL)  # Windows calls an unused id invalid
-    return False
+    return not psutil.pid_exists(read_pid(writer))
 
 
 def is_open_for_writing(path: Path) -> bool:
