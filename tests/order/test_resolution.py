@@ -10,7 +10,6 @@ from tests.support.skew import solve
 
 import spanproof
 from spanproof.findings import Verdict
-from spanproof.order.skew import How
 
 T0 = 1_790_000_000_000_000_000
 MS = 10**6
@@ -57,7 +56,7 @@ def test_a_mistaken_unit_is_no_finer_than_itself(tmp_path, unit_ns):
     )  # fmt: skip
     found = solve(spanproof.read(given, normalise=True))
     assert found.verdict is Verdict.HOLDS
-    assert found.how[How.RESOLUTION.value] == 1
+    assert (found.n_reversed, found.explained) == (1, 0)
     assert found.domains[0].resolution_ns == unit_ns
 
 
@@ -66,7 +65,7 @@ def test_a_few_whole_milliseconds_are_taken_for_rounding(tmp_path):
     parent = ("a", 400_123, 9 * MS + 7, "")
     given = otlp(tmp_path / "a.json", parent, ("b", 0, 3 * MS + 5, "0"))
     found = solve(spanproof.read(given))
-    assert (found.verdict, found.within_resolution) == (Verdict.HOLDS, 1)
+    assert (found.verdict, found.n_reversed) == (Verdict.HOLDS, 1)
     assert spanproof.check(given, only="skew").counts == {"skew.rounded": 1}
     # Where no coarseness would do, nothing is suspected; nor where every time is round.
     early = otlp(tmp_path / "b.json", ("a", 2 * MS + 1, 9 * MS, ""), ("b", 0, 3 * MS, "0"))
@@ -115,7 +114,7 @@ def test_microseconds_stay_what_they_are_beside_nanoseconds(tmp_path):
     child = half(2, "SERVER", "b", 0, 100, **{"host.name": "h"})
     given = zipkin(tmp_path / "child.json", {**child, "traceId": "1" * 32})
     found = solve(spanproof.read(parent, given))
-    assert (found.verdict, found.how[How.RESOLUTION.value]) == (Verdict.HOLDS, 1)
+    assert (found.verdict, found.n_reversed) == (Verdict.HOLDS, 1)
 
 
 def test_processes_of_one_service_may_run_on_several_hosts(tmp_path):

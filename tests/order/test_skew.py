@@ -34,7 +34,7 @@ from spanproof.order.clocks import clocks_of
 from spanproof.order.points import points_of
 from spanproof.order.relations import Relation
 from spanproof.order.resolution import resolution_ns
-from spanproof.order.skew import Constraint, How, Model, Skew, corrected
+from spanproof.order.skew import Constraint, Model, Skew, corrected
 from spanproof.order.skew.affine import Affine
 from spanproof.order.skew.circulation import circulation
 from spanproof.order.skew.constraints import ENDS, clocked
@@ -96,7 +96,7 @@ def test_every_verdict_of_truth_csv(file):
     assert drift.feasible_all == feasible(row["affine_clock_model_500ppm"])
     for kind in ("parent_start", "sync_end", "link_start"):
         assert face.raw_violations[kind] == int(row[f"raw_{kind}"])
-    assert sum(face.how.values()) == int(row["raw_violations"])
+    assert face.n_reversed == int(row["raw_violations"])
     told = sum(face.n_constraints.values()) - face.n_constraints["link_end"]
     assert told == int(row["constraints"])
     shown = sorted((len(cycle.constraints), cycle.weight_ns) for cycle in face.cycles)
@@ -109,7 +109,6 @@ def test_every_verdict_of_truth_csv(file):
         assert auto.verdict is Verdict.VIOLATED
     elif auto.feasible_all:
         assert auto.verdict is Verdict.HOLDS
-        assert auto.how["contradiction"] == auto.how["impossible"] == 0
     else:
         assert auto.verdict is Verdict.UNKNOWN
     for answer in (face, auto, trusting, drift):
@@ -157,9 +156,8 @@ def test_the_halves_of_one_call_bound_an_offset():
     given = table("synthetic/dialects/late-clock.zipkin.json")
     found = solve(given, resolution=False, reference="desk at 192.0.2.1")
     assert found.verdict is Verdict.HOLDS
-    (told,) = found.violations()
-    assert told.how is How.EXPLAINED
-    assert told.interval == intervals(found)["shelves at 192.0.2.2"] == (-40_750_000, -39_250_000)
+    assert found.n_reversed == found.explained == 1
+    assert intervals(found)["shelves at 192.0.2.2"] == (-40_750_000, -39_250_000)
     assert {d.resolution_ns for d in solve(given).domains} == {1000}
 
 
@@ -167,9 +165,7 @@ def test_zipkins_own_example():
     found = solve(table("zipkin/skew.json"), resolution=False, reference="servicea at 127.0.0.0")
     assert intervals(found)["serviceb at 192.0.0.0"] == (-66_403_000, -65_441_000)
     assert found.verdict is Verdict.HOLDS
-    (told,) = found.violations()
-    assert told.how is How.EXPLAINED
-    assert told.interval == (-66_403_000, -65_441_000)
+    assert found.n_reversed == found.explained == 1
     assert {d.resolution_ns for d in solve(table("zipkin/skew.json")).domains} == {1000}
 
 
@@ -201,9 +197,7 @@ def test_the_demo_is_a_contradiction_and_not_impossible():
     ]
     assert auto.verdict is Verdict.UNKNOWN
     assert auto.feasible_definite
-    assert auto.how["impossible"] == 0
-    early = [v for v in auto.violations(how=How.RESOLUTION) if v.kind is Relation.PARENT_START]
-    assert len(early) == auto.raw_violations["parent_start"] == 30
+    assert auto.raw_violations["parent_start"] == 30
     assert auto.left_out["missing_parents"] == 1
     check_proofs(given, face)
 
@@ -211,14 +205,14 @@ def test_the_demo_is_a_contradiction_and_not_impossible():
 def test_early_children_of_a_coarse_clock():
     given = table("otel-demo/early-child.jsonl")
     face = solve(given, resolution=False)
-    assert face.how["explained"] == 2
+    assert face.explained == 2
     coarse = {d.name for d in solve(given).domains if d.resolution_ns == MILLISECOND}
     (frontend,) = coarse
     seen = solve(given, resolution=False, reference=frontend)
     assert intervals(seen)["frontend-proxy"] == (648_000, 662_464)
     auto = solve(given)
     assert auto.verdict is Verdict.HOLDS
-    assert auto.how["resolution"] == 2
+    assert (auto.n_reversed, auto.explained) == (2, 0)
 
 
 def test_a_stepped_clock_is_named():
@@ -269,7 +263,7 @@ def check_proofs(given: Table, found: Skew) -> None:
         assert total == cycle.weight_ns < 0
         assert cycle.domains == tuple(name[found.domain_of[e.cause]] for e in cycle.constraints)
         assert len(set(cycle.domains)) == len(cycle.domains)
-    for proof in found.refutations:
+    for proof in filter(None, (cycle.refutation for cycle in found.cycles)):
         terms = []
         for edge, weight in proof.terms:
             before, after = times(given, found, edge)
@@ -278,7 +272,8 @@ def check_proofs(given: Table, found: Skew) -> None:
         assert oracle.refutes(terms)
     for cycle in found.cycles:
         if len(cycle.constraints) > 1 and cycle.gone_with_drift is False:
-            assert any(set(proof.terms) and proof.sum_ns < 0 for proof in found.refutations)
+            assert cycle.refutation.terms
+            assert cycle.refutation.sum_ns < 0
 
 
 # -- against the definition
@@ -352,41 +347,6 @@ def check_intervals(found: Skew, hosts: list[str], spans: list[Sketch], *, trust
         assert offset[found.reference] == 0
 
 
-@pytest.mark.integration
-@examples(EXAMPLES)
-@given(systems())
-def test_each_violation_is_told_once_with_its_interval(spans):
-    given = table_of(spans)
-    found = solve(given, resolution=False)
-    hosts = sorted({span.host for span in spans})
-    told = list(found.violations())
-    assert sum(found.how.values()) == len(told)
-    raw = found.raw_violations
-    assert len(told) == raw["parent_start"] + raw["sync_end"] + raw["link_start"]
-    assert [v.early_ns for v in told] == sorted((v.early_ns for v in told), reverse=True)
-    assert list(found.violations(1)) == told[:1]
-    distance = oracle.distances(hosts, oracle.rules(spans))
-    for violation in told:
-        cause_ends, effect_ends = ENDS[violation.kind]
-        before = time_of(given, violation.cause, end=cause_ends)
-        after = time_of(given, violation.effect, end=effect_ends)
-        assert violation.early_ns == before - after > 0
-        a, b = violation.domains
-        if a == b:
-            definite = violation.kind.name.lower() in oracle.DEFINITE
-            assert violation.how is (How.IMPOSSIBLE if definite else How.CONTRADICTION)
-        elif distance is not None:
-            assert violation.how is How.EXPLAINED
-            low, high = distance.get((b, a)), distance.get((a, b))
-            assert violation.interval == (None if low is None else -low, high)
-            assert high is not None
-            assert high < 0  # the effect's clock is behind, in every way to explain it
-        if violation.how is How.IMPOSSIBLE:
-            assert found.verdict is Verdict.VIOLATED
-        if violation.how is not How.EXPLAINED:
-            assert violation.interval is None
-
-
 @examples(EXAMPLES)
 @given(systems(), st.sampled_from([2**40, 2**59 - 1, 2**62]))
 def test_times_too_far_apart_to_add_up_are_added_up(spans, far):
@@ -445,11 +405,7 @@ def test_order_of_rows_and_epoch_change_nothing(spans, chance, shift):
     one = solve(table_of(spans), resolution=False, reference=ref)
     other = solve(table_of(mixed, shift_ns=shift), resolution=False, reference=ref)
     assert intervals(one) == intervals(other)
-    assert (one.verdict, one.how, one.raw_violations) == (
-        other.verdict,
-        other.how,
-        other.raw_violations,
-    )
+    assert (one.verdict, one.raw_violations) == (other.verdict, other.raw_violations)
     shape = [sorted((len(c.constraints), c.weight_ns) for c in s.cycles) for s in (one, other)]
     assert shape[0] == shape[1]
 
@@ -666,7 +622,6 @@ def never_impossible(seed: int) -> None:
     made, given = clean_and_steady(seed)
     found = solve(given)
     assert found.verdict is not Verdict.VIOLATED, seed
-    assert found.how["impossible"] == 0
     drift = solve(given, model=Model.DRIFT)
     assert drift.feasible_definite, seed
     if not made.late_ends:
@@ -730,7 +685,6 @@ def test_an_impossible_call_is_found_across_hosts(seed):
     (cycle,) = [c for c in found.cycles if c.grade == "definite"]
     assert row in {edge.effect for edge in cycle.constraints}
     assert cycle.gone_with_drift is False
-    assert found.how["impossible"] > 0
     check_proofs(table_of(made.spans), found)
 
 
@@ -905,7 +859,7 @@ def test_resolution_is_added_to_effects():
         )
         found = solve(decode(Wire.of([parent + child])))
         assert found.verdict is verdict
-        assert found.within_resolution == (1 if verdict is Verdict.HOLDS else 0)
+        assert found.n_reversed == 1
         assert found.domains[0].resolution_ns == MILLISECOND
 
 
@@ -956,7 +910,7 @@ def test_a_corrected_table_has_no_violation_left(spans):
     moved.validate()
     again = solve(moved, resolution=False, reference=found.reference)
     if found.feasible_all:
-        assert sum(again.how.values()) == 0
+        assert again.n_reversed == 0
         assert all(domain.corrected_ns == 0 for domain in again.domains)
     offset = [found.domains[d].corrected_ns or 0 for d in found.domain_of.tolist()]
     for column in ("start_time_unix_nano", "end_time_unix_nano"):

@@ -13,13 +13,11 @@ from spanproof.order.skew.answer import (
     Constraint,
     Cycle,
     Domain,
-    How,
     Interval,
     Model,
     Refutation,
     Skew,
     Step,
-    Violation,
 )
 from spanproof.order.skew.correction import corrected
 
@@ -27,12 +25,10 @@ __all__ = [
     "Constraint",
     "Cycle",
     "Domain",
-    "How",
     "Interval",
     "Model",
     "Refutation",
     "Skew",
     "Step",
-    "Violation",
     "corrected",
 ]

@@ -1,25 +1,19 @@
-"""What is known of a table's clocks, as data: domains, cycles, violations told apart.
+"""What is known of a table's clocks, as data: their offsets, and what contradicts them.
 
 Refuses to know how any of it is found, and how it is worded.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from enum import Enum
-from typing import NamedTuple, Protocol
+from typing import NamedTuple
 
-import numpy as np
-
-from spanproof.arrays import Bytes, Int32, Int64, Integers
-from spanproof.findings import Verdict
+from spanproof.arrays import Int32
 from spanproof.order.relations import Relation
 
 Interval = tuple[int | None, int | None]
 """An inclusive range `(lowest, highest)`. None means that the side is unbounded."""
-
-"""What a steady clock may gain or lose: parts in a million."""
 
 
 class Model(Enum):
@@ -27,21 +21,6 @@ class Model(Enum):
 
     CONSTANT = "constant"
     DRIFT = "drift"
-
-
-class How(Enum):
-    """The classification of a raw violation: an effect with an earlier timestamp than its cause.
-
-    - `RESOLUTION`: the timestamps are too coarse to show that the order was violated.
-    - `EXPLAINED`: some clock offsets (and drifts, under `Model.DRIFT`) remove the violation.
-    - `CONTRADICTION`: no constant offsets fit, but a wrong assumption or drift can explain it.
-    - `IMPOSSIBLE`: no steady clocks fit, even if only definite edges are used.
-    """
-
-    RESOLUTION = "resolution"  # the times are too coarse to say that anything was violated
-    EXPLAINED = "explained"  # offsets (under Model.DRIFT: and drifts) exist with which it is none
-    CONTRADICTION = "contradiction"  # no constant offset; but an assumed edge, or drift, may do
-    IMPOSSIBLE = "impossible"  # no steady clocks, by definite edges alone
 
 
 class Constraint(NamedTuple):
@@ -159,60 +138,6 @@ class Step:
     rows: tuple[int, ...]
 
 
-class Violation(NamedTuple):
-    """A raw violation: an effect whose uncorrected timestamp is earlier than that of its cause.
-
-    - `cause`, `effect`: the rows of the two spans.
-    - `early_ns`: how much earlier the effect's timestamp is.
-    - `slack_ns`: the resolution of the effect's timestamp, minus `early_ns`.
-    - `domains`: the names of the cause's clock and the effect's clock.
-    - `interval`: if `how` is EXPLAINED, the range of the effect's offset minus the cause's offset
-      that satisfies all usable edges. Otherwise it is None.
-    """
-
-    kind: Relation
-    cause: int
-    effect: int
-    early_ns: int
-    slack_ns: int
-    how: How
-    domains: tuple[str, str]
-    interval: Interval | None
-
-
-class Explains(Protocol):
-    """Interval of the second domain's offset minus the first's; None: there is none."""
-
-    def __call__(self, cause: int, effect: int) -> Interval | None: ...
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Raw:
-    """Constraints violated at face value, each an entry."""
-
-    kind: Bytes
-    cause: Int32
-    effect: Int32
-    early_ns: Int64
-    slack_ns: Int64
-    how: Bytes  # place in How
-
-    def __len__(self) -> int:
-        return int(self.cause.size)
-
-    def worst(self, how: How | None, limit: int | None) -> Integers:
-        """Places of those of one kind, or of all: the earliest effects first, then by rows."""
-        rows = np.arange(len(self))
-        if how is not None:
-            rows = np.flatnonzero(self.how == list(How).index(how))
-        early = self.early_ns[rows]
-        if limit is not None and 0 < limit < rows.size:
-            least = np.partition(early, rows.size - limit)[rows.size - limit]
-            rows, early = rows[early >= least], early[early >= least]
-        order = np.lexsort((self.kind[rows], self.cause[rows], self.effect[rows], -early))
-        return rows[order[:limit]]
-
-
 @dataclass(frozen=True, kw_only=True)
 class Skew:
     """The clock offsets that fit under a clock model, or why none fit.
@@ -221,9 +146,6 @@ class Skew:
     - `origin_ns`: the reference clock's first timestamp. Under `Model.DRIFT`, offsets apply at this
       time.
     - `resolution`: whether the resolution of the timestamps was taken into account.
-    - `verdict`: *holds* if some offsets (and drifts, under `Model.DRIFT`) fit all edges. It is
-      *violated* if no steady clocks fit the definite edges. Otherwise, or if the question could not
-      be decided, it is *unknown*.
     - `feasible_definite`, `feasible_all`: whether the definite edges, and all edges, can be
       satisfied under `model`. None means undecided, which happens only under `Model.DRIFT`.
     - `domains`: the clocks, in order of first appearance.
@@ -231,63 +153,23 @@ class Skew:
     - `n_constraints`: the number of constraints of each kind, including those within one clock.
     - `raw_violations`: the number of constraints that the uncorrected timestamps violate, under the
       keys "parent_start", "sync_end", "link_start" and "link_end".
-    - `how`: the number of raw violations for each `How.value`. A link that is violated at its end
-      is also violated at its start, and is counted once.
     - `cycles`: the contradictory cycles by component, with the definite ones first.
-    - `refutations`: proofs for the contradictions that drift does not explain either.
     - `step`: a single clock jump that explains why no offsets fit, if one was found.
     - `left_out`: counts of unused edges ("doubtful_parents", "doubtful_links", "circular",
       "untimed") and of edges missing from the data ("missing_parents", "absent_targets",
       "dropped_links").
-    - `lacking`: the reason, if the question could not be decided.
     """
 
     reference: str
     origin_ns: int
     model: Model
     resolution: bool
-    verdict: Verdict
     feasible_definite: bool | None
     feasible_all: bool | None
     domains: tuple[Domain, ...]
     domain_of: Int32
     n_constraints: dict[str, int]
     raw_violations: dict[str, int]
-    how: dict[str, int]
     cycles: tuple[Cycle, ...]
-    refutations: tuple[Refutation, ...]
     step: Step | None
     left_out: dict[str, int]
-    lacking: str
-    raw: Raw = field(repr=False)
-    between: Explains = field(repr=False)
-
-    @property
-    def explained(self) -> int:
-        """The number of raw violations that clock offsets explain."""
-        return self.how[How.EXPLAINED.value]
-
-    @property
-    def within_resolution(self) -> int:
-        """The number of raw violations that timestamp resolution alone explains."""
-        return self.how[How.RESOLUTION.value]
-
-    def violations(self, limit: int | None = None, how: How | None = None) -> Iterator[Violation]:
-        """Yield at most `limit` raw violations, worst first, optionally of one class `how`."""
-        return map(self.violation, self.raw.worst(how, limit).tolist())
-
-    def violation(self, place: int) -> Violation:
-        """Return the raw violation at index `place` of `raw`."""
-        raw, told = self.raw, list(How)[self.raw.how[place]]
-        cause, effect = int(raw.cause[place]), int(raw.effect[place])
-        a, b = int(self.domain_of[cause]), int(self.domain_of[effect])
-        return Violation(
-            kind=Relation(int(raw.kind[place])),
-            cause=cause,
-            effect=effect,
-            early_ns=int(raw.early_ns[place]),
-            slack_ns=int(raw.slack_ns[place]),
-            how=told,
-            domains=(self.domains[a].name, self.domains[b].name),
-            interval=self.between(a, b) if told is How.EXPLAINED else None,
-        )

@@ -10,17 +10,12 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Integers, Mask
-from spanproof.findings import Verdict
 from spanproof.order.relations import ASSUMED, DEFINITE, Relation
 from spanproof.order.skew.answer import (
     Constraint,
     Cycle,
     Domain,
-    How,
-    Interval,
     Model,
-    Raw,
     Refutation,
     Skew,
     Step,
@@ -49,37 +44,23 @@ class Judged:
     def skew(self) -> Skew:
         setting, model = self.setting, self.setting.model
         definite, every = self.definite.holds(model), self.all.holds(model)
-        raw = self._raw()
-        how = np.bincount(raw.how, minlength=len(How))
         return Skew(
             reference=setting.names[setting.reference] if setting.names else "",
             origin_ns=setting.origin_ns,
             model=model,
             resolution=setting.resolution,
-            verdict=self._verdict(),
             feasible_definite=definite,
             feasible_all=every,
             domains=tuple(self._domains()),
             domain_of=setting.domain_of,
             n_constraints={kind.name.lower(): n for kind, n in self.constraints.n.items()},
             raw_violations=self.constraints.n_violated,
-            how={told.value: int(n) for told, n in zip(How, how, strict=True)},
             cycles=tuple(self.cycles()),
-            refutations=tuple(self._refutations()),
             step=self.step(),
             left_out=self.constraints.left_out,
-            lacking=self.lacking(),
-            raw=raw,
-            between=self._between,
         )
 
-    # -- the verdict
-
-    def _verdict(self) -> Verdict:
-        """Violated where drift does not help the definite edges either, whatever the model."""
-        if not self.definite.constant and self.definite.drifting is False:
-            return Verdict.VIOLATED
-        return Verdict.HOLDS if self.all.holds(self.setting.model) else Verdict.UNKNOWN
+    # -- contradictions
 
     def step(self) -> Step | None:
         """One step of one clock that explains what contradicts itself, and is of its size."""
@@ -140,16 +121,6 @@ class Judged:
             int(found.slack_ns[row]),
         )
 
-    def _refutations(self) -> Iterator[Refutation]:
-        seen = set()
-        for grade in (self.definite, self.all):
-            for circle in grade.circles:
-                found = self._refutation(circle.fit)
-                if found is None or circle.fit is None or circle.fit.rows in seen:
-                    continue
-                seen.add(circle.fit.rows)
-                yield found
-
     def _refutation(self, fit: Fit | None) -> Refutation | None:
         if fit is None or not fit.rows:
             return None
@@ -192,56 +163,3 @@ class Judged:
                 anchored=used is not None
                 and bool(used.graph.component[number] == used.graph.component[setting.reference]),
             )
-
-    # -- violations
-
-    def _raw(self) -> Raw:
-        found = self.constraints
-        rows = np.flatnonzero(found.face_ns < 0)
-        inner = found.source[rows] == found.target[rows]
-        definite = found.definite[rows]
-        part_all = self.all.graph.component[found.source[rows]]
-        part = self.definite.graph.component[found.source[rows]]
-        fits_all, fits = self.all.fitting[part_all], self.definite.fitting[part]
-        refuted = np.zeros(self.definite.offsets.feasible.size, np.bool_)
-        for number, fit in self.definite.fits.items():
-            refuted[number] = fit.feasible is False
-        explained = ~inner & (fits_all | (definite & fits))
-        impossible = definite & (inner | refuted[part])
-        how = np.select(
-            [found.slack_ns[rows] >= 0, explained, impossible],
-            [_place(How.RESOLUTION), _place(How.EXPLAINED), _place(How.IMPOSSIBLE)],
-            _place(How.CONTRADICTION),
-        )
-        kept = _once(found, rows, how == _place(How.IMPOSSIBLE))
-        rows, how = rows[kept], how[kept]
-        return Raw(
-            kind=found.kind[rows],
-            cause=found.cause[rows],
-            effect=found.effect[rows],
-            early_ns=-found.face_ns[rows],
-            slack_ns=found.slack_ns[rows],
-            how=how.astype(np.uint8),
-        )
-
-    def _between(self, cause: int, effect: int) -> Interval | None:
-        """By constant offsets, from the edges that the cause's offset comes from."""
-        used = self._grade_of(cause)
-        return None if used is None else used.offsets.between(cause, effect)
-
-
-def _once(found: Constraints, rows: Integers, impossible: Mask) -> Integers:
-    """Places of the violations to tell, each edge once.
-
-    A span that ends before its link's target starts has started before it too. The weaker
-    claim is told only where it is the impossible one.
-    """
-    key = (found.cause[rows].astype(np.int64) << 32) | found.effect[rows]
-    ends = found.kind[rows] == Relation.LINK_END
-    starts = found.kind[rows] == Relation.LINK_START
-    worse = np.isin(key, key[ends & impossible])
-    return np.flatnonzero(np.where(ends, impossible, ~(starts & worse & ~impossible)))
-
-
-def _place(how: How) -> int:
-    return list(How).index(how)

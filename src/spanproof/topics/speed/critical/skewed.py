@@ -1,6 +1,6 @@
 """How many effects are timed before their causes because two clocks differ.
 
-This is `Skew.explained` for constant offsets. Whether offsets exist depends only on the tightest
+They count if constant offsets explain them. Whether offsets exist depends only on the tightest
 constraint between each pair of clocks, so that and a count are all that a part has to give.
 """
 
