@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -22,6 +22,7 @@ from spanproof.table.facts import has_start, parent_cycles
 from spanproof.table.grouping import Groups
 from spanproof.table.identity import Identity, identify
 from spanproof.table.indexing import take
+from spanproof.walks import find_path
 
 if TYPE_CHECKING:
     from opentelemetry.trace import Tracer
@@ -213,20 +214,13 @@ class Order:
 def _shortest(row: int, after: Successors, component: Int32) -> tuple[Step, ...]:
     """A shortest cycle through a row, breadth first within its component."""
     indptr, target, kind = after
-    reached: dict[int, Step] = {}
-    queue = [row]
-    for cause in queue:  # which grows meanwhile
-        if row in reached:
-            break
+
+    def list_steps(cause: int) -> Iterator[tuple[Step, int]]:
         for e in range(int(indptr[cause]), int(indptr[cause + 1])):
-            effect = int(target[e])
-            if effect not in reached and component[effect] == component[row]:
-                reached[effect] = Step(cause, effect, Relation(kind[e]))
-                queue.append(effect)
-    steps = [reached[row]]
-    while steps[-1].cause != row:
-        steps.append(reached[steps[-1].cause])
-    return tuple(reversed(steps))
+            if component[effect := int(target[e])] == component[row]:
+                yield Step(cause, effect, Relation(kind[e])), effect
+
+    return tuple(find_path(row, list_steps, lambda effect: effect == row))
 
 
 def _without_chords(cycle: tuple[Step, ...], after: Successors) -> tuple[Step, ...]:

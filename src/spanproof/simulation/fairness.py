@@ -5,7 +5,8 @@ A cycle is fair if it takes every move that stays possible all the way (Vardi & 
 
 from __future__ import annotations
 
-from collections import deque
+from functools import partial
+from operator import eq
 from typing import NamedTuple
 
 import numpy as np
@@ -14,6 +15,7 @@ from numpy.typing import NDArray
 from spanproof.kernels.protocol_cycles import first_fair, reach
 from spanproof.simulation.rows import Numbers
 from spanproof.table.components import find_strong
+from spanproof.walks import find_path
 
 Edges = dict[int, list[tuple[int, int]]]
 
@@ -64,21 +66,8 @@ def _tour(edges: Edges) -> list[int]:
     detours = [(taken[move][0], [move], taken[move][1]) for move in sorted(owed)]
     at, moves = visits[0][0], list[int]()
     for state, move, after in [*visits, *detours, visits[0]]:
-        moves += _path(edges, at, state) + move
+        if at != state:
+            moves += find_path(at, lambda one: edges.get(one, ()), partial(eq, state))
+        moves += move
         at = after
     return moves
-
-
-def _path(edges: Edges, start: int, end: int) -> list[int]:
-    before, queue = {start: (-1, -1)}, deque([start])
-    while end not in before:
-        at = queue.popleft()
-        for move, to in edges[at]:
-            if to in edges and to not in before:
-                before[to] = (at, move)
-                queue.append(to)
-    moves = []
-    while end != start:
-        end, move = before[end]
-        moves.append(move)
-    return moves[::-1]

@@ -8,6 +8,7 @@ from __future__ import annotations
 import numpy as np
 
 from spanproof.arrays import Int64, Integers
+from spanproof.walks import find_path
 
 
 def circulation(source: Integers, target: Integers, weight: Int64, d: int) -> Int64 | None:
@@ -21,13 +22,13 @@ def circulation(source: Integers, target: Integers, weight: Int64, d: int) -> In
     balance = np.zeros(d, np.int64)
     np.add.at(balance, target, found)
     np.subtract.at(balance, source, found)
-    out: list[list[int]] = [[] for _ in range(d)]
+    out: list[list[tuple[int, int]]] = [[] for _ in range(d)]
     for e in np.flatnonzero(weight).tolist():
-        out[int(source[e])].append(e)
+        out[int(source[e])].append((e, int(target[e])))
     for start in np.flatnonzero(balance > 0).tolist():
         while balance[start] > 0:
-            path = _path(start, balance, target, out)
-            if path is None:
+            path = find_path(start, out.__getitem__, lambda domain: balance[domain] < 0)
+            if not path:
                 return None
             end = int(target[path[-1]])
             amount = min(int(balance[start]), -int(balance[end]))
@@ -35,22 +36,3 @@ def circulation(source: Integers, target: Integers, weight: Int64, d: int) -> In
             balance[start] -= amount
             balance[end] += amount
     return found
-
-
-def _path(start: int, balance: Int64, target: Integers, out: list[list[int]]) -> list[int] | None:
-    """Edges of a shortest path to a domain that receives too little."""
-    via: dict[int, tuple[int, int]] = {}
-    queue = [start]
-    for at in queue:  # which grows meanwhile
-        if balance[at] < 0:
-            path, end = [], at
-            while end != start:
-                end, edge = via[end]
-                path.append(edge)
-            return path[::-1]
-        for edge in out[at]:
-            to = int(target[edge])
-            if to != start and to not in via:
-                via[to] = (at, edge)
-                queue.append(to)
-    return None

@@ -24,6 +24,7 @@ from spanproof.report.diffs.modules import (
 )
 from spanproof.report.diffs.sources import Sources, UnfollowedError
 from spanproof.report.diffs.variables import list_bindings
+from spanproof.walks import reach
 
 T = TypeVar("T")
 _STEPS_MAX: Final = 5000  # of following one query
@@ -143,16 +144,14 @@ class Program:
 
     def _find_relatives(self, start: ast.ClassDef, *, up: bool) -> list[ast.ClassDef]:
         """Return the class, and then all its bases or else all its subclasses."""
-        found = [start]
-        for one in found:
+
+        def list_nearest(one: ast.ClassDef) -> list[ast.ClassDef]:
             if up:
-                nearest = [own for name in _name_bases(one) for own in self.list_classes(name, one)]
-            else:
-                uses = self.list_nodes(one.name, one)
-                owners = filter(None, map(find_class, uses))
-                nearest = [own for own in owners if one.name in _name_bases(own)]
-            found += [own for own in dict.fromkeys(nearest) if own not in found]
-        return found
+                return [own for name in _name_bases(one) for own in self.list_classes(name, one)]
+            owners = filter(None, map(find_class, self.list_nodes(one.name, one)))
+            return [own for own in owners if one.name in _name_bases(own)]
+
+        return reach([start], list_nearest)
 
     def _parse_with(self, near: ast.AST, paths: list[str]) -> list[Module]:
         """Its own file may be a test."""

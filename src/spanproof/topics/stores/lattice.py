@@ -12,6 +12,7 @@ from dataclasses import replace
 from spanproof.findings import Verdict
 from spanproof.topics.stores.decision import Answer
 from spanproof.vocabulary.consistency import Edge
+from spanproof.walks import reach
 
 
 class ContradictionError(AssertionError):
@@ -45,6 +46,11 @@ def settled(answers: Iterable[Answer], edges: Sequence[Edge]) -> dict[str, Answe
                         f"({found[weaker].algorithm}: {found[weaker].reason})"
                     )
     return found
+
+
+def with_weaker(levels: Iterable[str], edges: Sequence[Edge]) -> set[str]:
+    """These levels and all that they imply."""
+    return set(reach(levels, lambda level: (e.weaker for e in edges if e.stronger == level)))
 
 
 def strongest(answers: Mapping[str, Answer], edges: Sequence[Edge]) -> list[str]:

@@ -17,6 +17,7 @@ import numpy.typing as npt
 
 from spanproof.arrays import Bytes, Int32
 from spanproof.errors import TraceError
+from spanproof.walks import reach
 
 ACCEPT: Final = -1
 """The next-state number that means that the machine accepts."""
@@ -198,15 +199,10 @@ class Machine:
 
     def unreachable(self) -> tuple[str, ...]:
         """Return the non-halting states that no sequence of transitions leads to from the start."""
-        reached, waiting = {self.start}, [self.start]
         follow: dict[str, list[str]] = {}
         for (q, _symbol), transition in self.delta.items():
             follow.setdefault(q, []).append(transition[0])
-        while waiting:
-            for state in follow.get(waiting.pop(), ()):
-                if state not in reached:
-                    reached.add(state)
-                    waiting.append(state)
+        reached = set(reach([self.start], lambda state: follow.get(state, ())))
         return tuple(q for q in self.working if q not in reached)
 
     def read(self, text: str | Iterable[str]) -> tuple[int, ...]:

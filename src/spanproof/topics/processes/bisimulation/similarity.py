@@ -19,6 +19,7 @@ from spanproof.topics.processes.bisimulation.preimages import Preimages
 from spanproof.topics.processes.bisimulation.reduction import Bisimilarity, Reduction
 from spanproof.topics.processes.lts.bounds import Bounds
 from spanproof.topics.processes.lts.columns import Lts
+from spanproof.walks import in_postorder
 
 SIMULATIONS: Final = {  # each with a bisimilarity that implies it, and reduces a system first
     "simulation": Bisimilarity(silent=False),  # Milner 1971
@@ -111,14 +112,5 @@ class Similarity:
 
 def _finishing_order(lts: Lts) -> dict[int, int]:
     """The place of each state in the order in which a depth-first search leaves them."""
-    rank: dict[int, int] = {}
-    seen: set[int] = set()
-    stack = [(state, False) for state in range(lts.n_states)]
-    while stack:
-        state, leaving = stack.pop()
-        if leaving:
-            rank[state] = len(rank)
-        elif state not in seen:
-            seen.add(state)
-            stack += [(state, True), *((target, False) for _, target in lts.moves(state))]
-    return rank
+    left = in_postorder(range(lts.n_states), lambda state: (to for _, to in lts.moves(state)))
+    return {state: place for place, state in enumerate(left)}

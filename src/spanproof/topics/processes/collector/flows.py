@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from spanproof.topics.processes.collector.catalogue import OTLP
 from spanproof.topics.processes.collector.configuration import Component, Configuration, Pipeline
 from spanproof.topics.processes.collector.nodes import Node
+from spanproof.walks import reach
 
 _ADDRESS: Final = re.compile(r"(?:\w+:/{2,3})?(\$\{[^}]*\}|\[[^]]*\]|[^:/]*)(?::(\d+))?")
 _LOOPBACK: Final = re.compile(r"|localhost|0\.0\.0\.0|127\.[\d.]+|\[::1?\]")
@@ -53,14 +54,12 @@ def uses(config: Configuration, component: Component) -> list[Stage]:
 
 def before(config: Configuration, stage: Stage, component: Component) -> list[Stage]:
     """The uses of a component from which data reaches the stage."""
-    todo = [stage.pipeline]
-    earlier: set[Pipeline] = set()
-    while todo:
-        pipeline = todo.pop()
+
+    def list_senders(pipeline: Pipeline) -> list[Pipeline]:
         senders = (p for name, _ in pipeline.receivers for p in config.exporting.get(name, ()))
-        new = {p for p in senders if pipeline in config.graph[p]} - earlier
-        earlier |= new
-        todo += new
+        return [p for p in senders if pipeline in config.graph[p]]
+
+    earlier = set(reach(list_senders(stage.pipeline), list_senders))
     return [
         one
         for one in uses(config, component)

@@ -32,6 +32,7 @@ from spanproof.topics.processes.cspm.values import (
     rank,
     show,
 )
+from spanproof.walks import reach
 
 _COMPRESSIONS: Final = (
     "normal", "lazynorm", "sbisim", "wbisim", "dbisim", "diamond", "sbdia", "explicate",
@@ -126,11 +127,8 @@ def _representatives(relation: Value, domain: Value) -> Value:
     neighbours = _image(sets.union(relation, _transpose(relation))).apply
     least: dict[Value, Value] = {}
     for first in sets.members(domain):
-        pending = [first]
-        while pending:
-            if (member := pending.pop()) not in least:
-                least[member] = first
-                pending += neighbours((member,))
+        if first not in least:
+            least |= dict.fromkeys(reach([first], lambda member: neighbours((member,))), first)
     return frozenset(
         Tuple((least[each], each)) for each in sets.listed(domain) if least[each] != each
     )

@@ -13,6 +13,8 @@ from dataclasses import dataclass
 from typing import Final, Literal, NamedTuple
 from weakref import WeakValueDictionary
 
+from spanproof.walks import in_postorder
+
 Kind = Literal["and", "or", "not", "may", "must", "until", "diverges", "variable"]
 Reach = Literal["strong", "delay", "weak"]  # a; τ* a; τ* a τ*. Unless strong, `tau` is τ*
 Actions = tuple[str, ...] | None  # None: any, τ too
@@ -112,15 +114,7 @@ def variable(name: str) -> Formula:
 
 def subformulas(*roots: Formula) -> Iterator[Formula]:
     """Each once, parts before the whole."""
-    seen: set[Formula] = set()
-    stack = [(root, False) for root in reversed(roots)]
-    while stack:
-        formula, opened = stack.pop()
-        if opened:
-            yield formula
-        elif formula not in seen:
-            seen.add(formula)
-            stack += [(formula, True), *((part, False) for part in reversed(formula.parts))]
+    return in_postorder(reversed(roots), lambda formula: reversed(formula.parts))
 
 
 def text(formula: Formula) -> str:

@@ -13,6 +13,7 @@ from spanproof.history import History, Transactions
 from spanproof.topics.stores.decision import Answer, Assumption
 from spanproof.topics.stores.together import AND, PROMISE
 from spanproof.vocabulary.consistency import EDGES, LEVELS, OPERATIONS, TRANSACTIONS, VERSIONS, Edge
+from spanproof.walks import reach
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
@@ -94,14 +95,8 @@ def implied(judged: Judged, level: str) -> list[str]:
     verdict = judged.answers[level].verdict
     up = verdict is Verdict.VIOLATED
     others = {name for name, answer in judged.answers.items() if answer.verdict is not verdict}
-    found, todo = {level}, [level]
-    while todo:
-        at = todo.pop()
-        for stronger, weaker, _source in edges_of(judged):
-            giver, taker = (weaker, stronger) if up else (stronger, weaker)
-            if giver == at and taker not in found | others:
-                found.add(taker)
-                todo.append(taker)
+    ways = [(e.weaker, e.stronger) if up else (e.stronger, e.weaker) for e in edges_of(judged)]
+    found = reach([level], lambda at: {to for giver, to in ways if giver == at} - others)
     return [other for other in judged.answers if other in found and other != level]
 
 

@@ -18,7 +18,7 @@ from spanproof.guards.budget import check_deadline
 from spanproof.history import History, Transactions
 from spanproof.topics.stores.cores import minimal
 from spanproof.topics.stores.decision import Answer, Budget, holds, unknown, violated
-from spanproof.topics.stores.lattice import settled
+from spanproof.topics.stores.lattice import settled, with_weaker
 from spanproof.topics.stores.transactions import inference, levels, write_order
 from spanproof.topics.stores.transactions.levels import (
     RULES,
@@ -158,9 +158,8 @@ def _blamed(history: Transactions, case: Case, level: str) -> Answer:
     kept = observed.part(np.array(core.kept, np.int64))
     reads = minimal(range(kept.read_key.size), lambda reads: breaks(kept.reading(reads)))
     kept = kept.reading(reads.kept)
-    weakest = next(
-        one for one in DECIDE if one == level or (one in _weaker(level) and breaks(kept, one))
-    )
+    weaker = with_weaker([level], EDGES[TRANSACTIONS])
+    weakest = next(one for one in DECIDE if one == level or (one in weaker and breaks(kept, one)))
     told = Core(history, kept, weakest)
     repeated = (
         "for every possible writer of the repeated values; for example: " if case.rows else ""
@@ -173,11 +172,3 @@ def _blamed(history: Transactions, case: Case, level: str) -> Answer:
         anomaly=told.anomaly.name,
         evidence=told.evidence(),
     )
-
-
-def _weaker(level: str) -> set[str]:
-    """All levels that this one implies."""
-    weaker = {level}
-    for _level in DECIDE:
-        weaker |= {edge.weaker for edge in EDGES[TRANSACTIONS] if edge.stronger in weaker}
-    return weaker

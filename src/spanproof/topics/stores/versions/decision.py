@@ -20,7 +20,7 @@ import numpy as np
 from spanproof.findings import Verdict
 from spanproof.history import History, Outcome, Transactions
 from spanproof.topics.stores.decision import Answer, Budget, doubted, holds, unknown, violated
-from spanproof.topics.stores.lattice import settled
+from spanproof.topics.stores.lattice import settled, with_weaker
 from spanproof.topics.stores.versions.assumed import assumed
 from spanproof.topics.stores.versions.cycles import cycle_of
 from spanproof.topics.stores.versions.dependencies import (
@@ -84,19 +84,11 @@ def answers(
     for level in LEVELS[VERSIONS]:
         if level in levels and level not in settled(found.values(), edges):
             found |= judge.holds(level)
-    needed = _with_weaker(levels)
+    needed = with_weaker(levels, EDGES[VERSIONS])
     for level in reversed(LEVELS[VERSIONS]):
         if level in needed and level not in settled(found.values(), edges):
             found[level] = judge.violated(level) or judge.open(level)
     return [answer for level, answer in settled(found.values(), edges).items() if level in levels]
-
-
-def _with_weaker(levels: Iterable[str]) -> set[str]:
-    """These levels and all that they imply."""
-    needed = set(levels)
-    for _level in LEVELS[VERSIONS]:
-        needed |= {edge.weaker for edge in EDGES[VERSIONS] if edge.stronger in needed}
-    return needed
 
 
 class _Judge:
@@ -112,7 +104,7 @@ class _Judge:
     def holds(self, level: str) -> dict[str, Answer]:
         """By level, the answer if an order explains everything; else nothing."""
         rule = RULES[level]
-        if self._faults(_with_weaker({level})) or untold_versions(self._versions):
+        if self._faults(with_weaker({level}, EDGES[VERSIONS])) or untold_versions(self._versions):
             return {}
         if untold_order(self._versions, rule.kinds):
             return {}

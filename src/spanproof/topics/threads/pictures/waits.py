@@ -7,6 +7,8 @@ from the events. Refuses to know how the picture looks.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from functools import partial
+from operator import eq
 from typing import Any, Final
 
 import numpy as np
@@ -17,6 +19,7 @@ from spanproof.findings import Finding
 from spanproof.findings.durations import plural
 from spanproof.topics.threads.pictures.model import Held, Moment, Wait, Waiter, WaitGraph
 from spanproof.topics.threads.pictures.sections import Sections
+from spanproof.walks import find_path
 
 MEMBERS_MAX: Final = 12
 VICTIMS_MAX: Final = 12
@@ -160,16 +163,10 @@ def _numbered(
 
 def ring_of(waits: Mapping[int, list[int]]) -> list[int]:
     """The shortest circle through the first thread that is in one, each waiting for the next."""
+    edges = {row: [(row, to) for to in others if to in waits] for row, others in waits.items()}
     for first in waits:
-        paths = [[first]]
-        met = {first}
-        for path in paths:  # grows while it is walked: breadth first
-            for row in waits[path[-1]]:
-                if row == first:
-                    return path
-                if row in waits and row not in met:
-                    met.add(row)
-                    paths.append([*path, row])
+        if ring := find_path(first, edges.__getitem__, partial(eq, first)):
+            return ring
     return []
 
 

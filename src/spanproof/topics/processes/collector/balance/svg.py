@@ -19,6 +19,7 @@ from spanproof.topics.processes.collector.balance.result import Balance, Entry, 
 from spanproof.topics.processes.collector.balance.telemetry import Subject
 from spanproof.topics.processes.collector.balance.text import HEADINGS, spell_cell
 from spanproof.topics.processes.collector.configuration import Configuration, Pipeline
+from spanproof.walks import reach
 
 STYLE: Final = f"""{CHART_STYLE}svg.chart{{font-family:{MONOSPACE}}}
 svg.chart rect{{fill:var(--tone-soft,var(--band));stroke:var(--tone,var(--muted))}}
@@ -128,10 +129,10 @@ def _belongs(tag: _Tag, config: Configuration, pipeline: Pipeline) -> bool:
         return _is_among(tag.at, members)
     if not _is_among(at, members):
         return False
-    reached = [pipeline]
-    for one in reached:
-        fed = (p for p in config.graph[one] if not _is_among(at, _list_members(config, p)))
-        reached += [p for p in dict.fromkeys(fed) if p not in reached]
+    reached = reach(
+        [pipeline],
+        lambda one: (p for p in config.graph[one] if not _is_among(at, _list_members(config, p))),
+    )
     return any(_is_among(tag.entry.origin, _list_members(config, one)) for one in reached)
 
 

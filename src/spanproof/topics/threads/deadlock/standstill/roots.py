@@ -16,6 +16,7 @@ from spanproof.table.components import find_strong_in_lists
 from spanproof.topics.threads.deadlock.standstill.parties import Enabler, Party, Standstill
 from spanproof.topics.threads.deadlock.standstill.past import Act, Past
 from spanproof.vocabulary.standstill import Doing, EndsBy
+from spanproof.walks import reach
 
 POOLS: Final = (Doing.ITEM, Doing.SEMAPHORE, Doing.CONDITION, Doing.CONNECTION)
 CONSUMED: Final = (Doing.ROOM, Doing.QUEUE_DONE)
@@ -99,13 +100,7 @@ def ahead_of(party: Party, pasts: Pasts) -> Iterator[Party]:
 
 
 def _victims(group: Sequence[Party], behind: Mapping[Party, list[Party]]) -> tuple[Party, ...]:
-    reached, front = set(group), list(group)
-    for party in front:  # grows while it is walked
-        for other in behind[party]:
-            if other not in reached:
-                reached.add(other)
-                front.append(other)
-    return tuple(front[len(group) :])
+    return tuple(reach(group, behind.__getitem__)[len(group) :])
 
 
 def _find_free(pasts: Pasts, *, at_census: bool) -> set[Enabler]:
