@@ -43,3 +43,24 @@ def is_among(values: Numbers, few: tuple[int, ...]) -> Mask:
     for one in few:
         found |= values == int(one)
     return found
+
+
+def look_up(keys: Numbers, values: Integers, wanted: Numbers) -> Int64:
+    """Return the value of each wanted key, or −1. Keys ascend; of equal ones the first counts."""
+    if not keys.size:
+        return np.full(wanted.size, -1, np.int64)
+    at = np.minimum(np.searchsorted(keys, wanted), keys.size - 1)
+    return np.where(keys[at] == wanted, values[at], -1).astype(np.int64, copy=False)
+
+
+def mark_changes(values: Numbers) -> Mask:
+    """True for the first value, and for each that differs from the one before it."""
+    changes = np.ones(values.size, np.bool_)
+    changes[1:] = values[1:] != values[:-1]
+    return changes
+
+
+def join_ranges(firsts: Integers, counts: Integers) -> Int64:
+    """Return `counts[0]` numbers from `firsts[0]` on, then the same for the next."""
+    shifts = firsts - (np.cumsum(counts) - counts)
+    return np.asarray(np.repeat(shifts, counts) + np.arange(counts.sum()))

@@ -11,7 +11,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Mask
+from spanproof.arrays import Int32, Mask, join_ranges
 from spanproof.calls.keys import number_endpoints
 from spanproof.calls.requests import Requests
 from spanproof.table.grouping import Groups, mask_of, rows_where
@@ -49,7 +49,7 @@ def _find_fits(requests: Requests, servers: Int32, calls: Groups) -> tuple[Int32
     # list the rows of all these pairs, and each test leaves fewer pairs for the next.
     n = np.minimum(high - calls.bounds[trace], _CANDIDATES_MAX)
     server = np.repeat(servers, n)
-    call = calls.rows[np.repeat(high - np.cumsum(n), n) + np.arange(server.size)]
+    call = calls.rows[join_ranges(high - n, n)]
     for test in (_overlap, _agree, _are_below_parents):
         chosen = test(requests, server, call)
         server, call = server[chosen], call[chosen]

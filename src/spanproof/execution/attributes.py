@@ -15,6 +15,7 @@ import pyarrow as pa
 from spanproof.arrays import Int32, Int64
 from spanproof.execution.numbering import distinct, joined
 from spanproof.table import Table, views
+from spanproof.table.attribute_columns import parse_count
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary.attributes import THREAD_ID
 
@@ -162,14 +163,9 @@ class Attributes:
             if written.size:
                 different, place = distinct(text[written])
                 texts = views.taken(self.texts, different).to_pylist()
-                number[written] = np.array([_number(text) for text in texts], np.int64)[place]
+                number[written] = np.array([parse_count(text) for text in texts], np.int64)[place]
             found[owner] = np.maximum(number, NONE)
         return found
-
-
-def _number(text: str) -> int:
-    """The count that a text of digits tells; −1 for any other text."""
-    return int(text) if text.isascii() and text.isdigit() and len(text) <= 18 else NONE
 
 
 def _where(texts: pa.StringArray, wanted: Sequence[str]) -> list[int]:

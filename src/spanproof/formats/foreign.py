@@ -19,16 +19,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.formats.otlp.wire import (
-    Pairs,
-    attributes,
-    block,
-    fixed32,
-    fixed64,
-    key_value,
-    number,
-    text,
-)
+from spanproof.formats.otlp.wire import Pairs, attributes, fixed32, fixed64, key_value, number, text
 from spanproof.table import Table, views
 from spanproof.vocabulary.dialects import Dialect
 from spanproof.vocabulary.otlp import (
@@ -38,6 +29,7 @@ from spanproof.vocabulary.otlp import (
     SpanKind,
     StatusCode,
 )
+from spanproof.vocabulary.protobuf import block
 
 Value = str | bool | int | float | bytes | None
 """A scalar attribute; None is JSON's null and becomes a key without a value."""

@@ -103,10 +103,9 @@ def points_of(table: Table) -> Points:
 def instants(table: Table) -> Mask:
     """bool[n]: spans that stand for one event; they have no events of their own."""
     marked = np.zeros(len(table), np.bool_)
-    codes, texts = table.codes("span_attributes", "key")
-    code = views.code_of(texts, INSTANT)
-    if code >= 0:
-        mine = views.taken(table.span_attributes, np.flatnonzero(codes == code))
+    rows = views.find_text(*table.codes("span_attributes", "key"), INSTANT)
+    if rows.size:
+        mine = views.taken(table.span_attributes, rows)
         true = views.values(mine.column("bool"))
         marked[views.values(mine.column("parent_id"))[true]] = True
         marked[table.numbers("events", "parent_id")] = False

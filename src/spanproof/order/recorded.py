@@ -109,9 +109,7 @@ def has_clocks(table: Table) -> bool:
 
 def _find_rows(table: Table, key: str) -> Int64:
     """The attribute's rows; of a key given twice the last one counts, for it comes last."""
-    keys, names = table.codes("span_attributes", "key")
-    code = views.code_of(names, key)
-    return np.flatnonzero(keys == code) if code >= 0 else np.zeros(0, np.int64)
+    return views.find_text(*table.codes("span_attributes", "key"), key)
 
 
 def _texts(table: Table, rows: Int64) -> tuple[Int32, list[str]]:

@@ -177,10 +177,8 @@ def _find_script_resources(table: Table) -> Mask:
 def _from_skywalking(table: Table) -> Mask:
     """bool[n]: spans with the id that SkyWalking gave them."""
     marked = np.zeros(len(table), np.bool_)
-    codes, texts = table.codes("span_attributes", "key")
-    code = views.code_of(texts, SKYWALKING_TRACE_ID)
-    if code >= 0:
-        marked[table.numbers("span_attributes", "parent_id")[codes == code]] = True
+    rows = views.find_text(*table.codes("span_attributes", "key"), SKYWALKING_TRACE_ID)
+    marked[table.numbers("span_attributes", "parent_id")[rows]] = True
     return marked
 
 

@@ -10,7 +10,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Bytes, Int32, Int64, Mask
+from spanproof.arrays import Bytes, Int32, Int64, Mask, mark_changes
 from spanproof.errors import LimitError
 from spanproof.order.graph import Graph
 from spanproof.order.index import Index, chains_of, index_of
@@ -89,8 +89,7 @@ def _needed(graph: Graph, index: Index) -> Mask | None:
     An edge u → v is needed iff no other cause of v happens after u.
     """
     fan = np.diff(graph.in_ptr).astype(np.int64)
-    needed = np.ones(graph.cause.size, np.bool_)
-    needed[1:] = graph.cause[1:] != graph.cause[:-1]  # given twice: causes ascend
+    needed = mark_changes(graph.cause)  # given twice: causes ascend
     needed[graph.in_ptr[:-1][fan > 0]] = True
     if int((fan * (fan - 1) // 2).sum()) > ASK_BUDGET:
         return None

@@ -11,15 +11,14 @@ from __future__ import annotations
 from typing import Final
 
 import numpy as np
-import pyarrow as pa
 
 from spanproof.errors import LimitError
 from spanproof.order.event_order import EventOrder
 from spanproof.order.index import Vectors, chains_of
 from spanproof.order.processes import processes_of
 from spanproof.table import Table, views
+from spanproof.table.building import batch
 from spanproof.table.marks import with_span_attributes
-from spanproof.table.schema import SCHEMAS
 from spanproof.vocabulary.attributes import NODE, VECTOR_CLOCK
 from spanproof.vocabulary.clock_text import clock_json
 from spanproof.vocabulary.otlp import ValueType
@@ -76,18 +75,16 @@ def _names(vectors: Vectors, order: EventOrder) -> dict[tuple[int, int], str]:
 
 
 def _written(table: Table, nodes: list[str], clocks: list[str]) -> Table:
-    schema = SCHEMAS["span_attributes"]
     n = len(nodes)
-    columns = {
-        "parent_id": pa.array(np.tile(np.arange(n, dtype=np.int32), 2)),
-        "key": pa.DictionaryArray.from_arrays(
-            pa.array(np.repeat(np.arange(2, dtype=np.int32), n)), pa.array([NODE, VECTOR_CLOCK])
-        ),
-        "type": pa.array(np.full(2 * n, ValueType.STR, np.uint8)),
-        "str": pa.array(nodes + clocks, pa.string()).dictionary_encode(),
-    }
-    arrays = [columns.get(f.name, pa.nulls(2 * n, f.type)) for f in schema]
+    added = batch(
+        "span_attributes",
+        2 * n,
+        parent_id=np.tile(np.arange(n, dtype=np.int32), 2),
+        key=[NODE] * n + [VECTOR_CLOCK] * n,
+        type=int(ValueType.STR),
+        str=nodes + clocks,
+    )
     keys, texts = table.codes("span_attributes", "key")
     old = [views.code_of(texts, key) for key in (NODE, VECTOR_CLOCK)]
     kept = ~np.isin(keys, [code for code in old if code >= 0])
-    return with_span_attributes(table, pa.RecordBatch.from_arrays(arrays, schema=schema), kept)
+    return with_span_attributes(table, added, kept)

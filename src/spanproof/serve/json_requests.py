@@ -15,13 +15,12 @@ import numpy as np
 
 from spanproof.errors import NotATraceError, TraceError
 from spanproof.formats.otlp.json_reader import is_value, to_wire
-from spanproof.formats.otlp.wire import block
 from spanproof.formats.unicode import repair_json
 from spanproof.serve.protobuf_items import ITEM_PATH
 from spanproof.table.values import pieces
 from spanproof.vocabulary.dialects import Dialect
 from spanproof.vocabulary.otlp import DIALECT_FIELD
-from spanproof.vocabulary.protobuf import varint
+from spanproof.vocabulary.protobuf import block, varint
 
 LEFT_OUT_MAX: Final = 100_000  # bounds the time and the memory of a repair
 _DIALECT_TAG: Final = varint(DIALECT_FIELD << 3)

@@ -10,10 +10,10 @@ from functools import cache
 from typing import Final
 
 from spanproof.formats.otlp.layout import layout
-from spanproof.formats.otlp.wire import block
 from spanproof.probe.masks import mask_attribute, mask_random
 from spanproof.table.values import pieces
 from spanproof.vocabulary.otlp import Field, Message, Type, WireType
+from spanproof.vocabulary.protobuf import block
 
 _MAY_HAVE: Final = re.compile(rb"[\w+/.$:=,%-]{32}")
 _MESSAGES: Final = {(Message.STATUS, "message"), (Message.EVENT, "name")}

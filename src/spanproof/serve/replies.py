@@ -11,7 +11,8 @@ from typing import Final
 
 import msgspec
 
-from spanproof.formats.otlp.wire import block, number, text
+from spanproof.formats.otlp.wire import number, text
+from spanproof.vocabulary.protobuf import block
 
 PROTOBUF: Final = "application/x-protobuf"
 JSON: Final = "application/json"

@@ -14,7 +14,7 @@ import numpy as np
 
 from spanproof.arrays import Int64, Mask
 from spanproof.formats.moments import find_latest_real_ns
-from spanproof.table.batches import Batches
+from spanproof.table.copies import table_of
 from spanproof.table.mixed import Mixed
 from spanproof.table.schema import TIME_MAX
 from spanproof.table.time_units import (
@@ -105,7 +105,7 @@ def find_period(measures: Measures) -> Period:
 
 def find_services(held: Mixed, kind: str) -> tuple[list[object], Int64]:
     """The service of each resource, and the resource of each row of that batch."""
-    table = _find_table(held, kind)
+    table = table_of(held, kind)
     column, batch = table.signal.parents[kind]
     rows = table.numbers(kind, column)
     while batch != "resources":
@@ -115,13 +115,9 @@ def find_services(held: Mixed, kind: str) -> tuple[list[object], Int64]:
     return [name if isinstance(name, str) else None for name in names], rows
 
 
-def _find_table(held: Mixed, kind: str) -> Batches:
-    return {"spans": held.traces, "logs": held.logs}.get(kind, held.metrics)
-
-
 def _read_raw(held: Mixed, kind: str) -> tuple[Int64, Int64]:
     """Starts and ends. Among dates, a span without a start is placed by its end."""
-    table = _find_table(held, kind)
+    table = table_of(held, kind)
     if kind == "spans":
         start, end = (table.numbers(kind, f"{each}_time_unix_nano") for each in ("start", "end"))
         return np.where(((start == 0) | (start == TIME_MAX)) & is_date(end), end, start), end

@@ -130,7 +130,7 @@ class AttributeColumns:
         numbers, is_number = self._integers(places[rows])
         if not is_number.all():
             texts = Texts(self._codes(places[rows]), self._strings.dictionary)
-            parsed = texts.evaluate(lambda text: _number(text) + 1) - 1
+            parsed = texts.evaluate(lambda text: parse_count(text) + 1) - 1
             numbers = np.where(is_number, numbers, parsed)
             is_double = self._types[places[rows]] == ValueType.DOUBLE
             column = self._batch.column("double")
@@ -235,6 +235,6 @@ def _join_list(wire: bytes | None) -> str:
     return ", ".join(one for one in value if isinstance(one, str)) if type(value) is list else ""
 
 
-def _number(text: str) -> int:
+def parse_count(text: str) -> int:
     """The number that a text spells, or −1."""
     return int(text) if text.isascii() and text.isdigit() and len(text) <= _DIGITS_MAX else -1

@@ -17,7 +17,8 @@ from typing import Any, Final
 import numpy as np
 import pyarrow as pa
 
-from spanproof.arrays import Int32, Mask
+from spanproof.arrays import Int32, Mask, Numbers
+from spanproof.table import views
 from spanproof.table.schema import SCHEMAS, TEXT
 from spanproof.vocabulary.otlp import ValueType
 from spanproof.vocabulary.protobuf import encoded, utf8
@@ -52,6 +53,17 @@ def attributes(name: str, owners: Sequence[dict[str, Any]]) -> pa.RecordBatch:
     parents = np.repeat(np.arange(len(owners), dtype=np.int32), counts)
     keys = list(chain.from_iterable(owners))
     return _attributes(name, parents, keys, list(chain.from_iterable(map(dict.values, owners))))
+
+
+def make_span_ids(rows: Numbers) -> pa.Array:
+    """The id of each span row, counted from 1; none for −1."""
+    buffers = [views.bitmap(rows >= 0), pa.py_buffer((rows + 1).astype(">u8"))]
+    return pa.Array.from_buffers(pa.binary(8), rows.size, buffers)
+
+
+def repeat_id(id_: bytes, n: int) -> pa.Array:
+    data = np.tile(np.frombuffer(id_, np.uint8), n)
+    return pa.Array.from_buffers(pa.binary(len(id_)), n, [None, pa.py_buffer(data)])
 
 
 def _attributes(name: str, parents: Int32, keys: list[str], values: list[Any]) -> pa.RecordBatch:

@@ -35,18 +35,18 @@ _HOLDERS: Final = {"scopes", "metrics", *KINDS}  # their siblings are no part of
 
 def count_items(held: Mixed, kind: str) -> int:
     """How many items of a kind there are."""
-    return int(getattr(_table_of(held, kind), kind).num_rows)
+    return int(getattr(table_of(held, kind), kind).num_rows)
 
 
 def hash_keys(held: Mixed, kind: str) -> Int64:
     """For each item of a kind, the hash of its ids and times."""
-    batch = getattr(_table_of(held, kind), kind)
+    batch = getattr(table_of(held, kind), kind)
     return hash_columns(*(word for name in _KEYS[kind] for word in _to_words(batch[name])))
 
 
 def hash_contents(held: Mixed, kind: str) -> Int64:
     """For each item of a kind, the hash of its content. O(bytes of the table)."""
-    return hash_rows(_table_of(held, kind), kind)
+    return hash_rows(table_of(held, kind), kind)
 
 
 def find_repeats(*columns: Integers) -> Mask:
@@ -92,7 +92,7 @@ def _keep_points(metrics: Metrics, points: dict[str, Mask]) -> Metrics:
     return metrics.keep_rows({"metrics": kept, **points}, emptied=False)
 
 
-def _table_of(held: Mixed, kind: str) -> Batches:
+def table_of(held: Mixed, kind: str) -> Batches:
     return {"spans": held.traces, "logs": held.logs}.get(kind, held.metrics)
 
 

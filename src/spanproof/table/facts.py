@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Mask, distinct
+from spanproof.arrays import Int32, Int64, Mask, distinct, mark_changes
 from spanproof.table.identity import MISSING, NO_PARENT, Identity
 from spanproof.table.indexing import take
 from spanproof.table.interning import Numbering
@@ -199,9 +199,7 @@ def _pick_one_of_each(numbers: Int32) -> Int32:
 def _find_services(identity: Identity, input_of_span: Int32, n_inputs: int) -> dict[object, Int64]:
     """For each service name, the inputs that have spans of it."""
     resource = identity.resource
-    first = np.ones(resource.size, np.bool_)
-    first[1:] = (resource[1:] != resource[:-1]) | (input_of_span[1:] != input_of_span[:-1])
-    rows = np.flatnonzero(first)
+    rows = np.flatnonzero(mark_changes(resource) | mark_changes(input_of_span))
     pairs = identity.service[rows].astype(np.int64) * n_inputs + input_of_span[rows]
     pairs, at = np.unique(pairs, return_index=True)
     starts = np.unique(pairs // n_inputs, return_index=True)[1]

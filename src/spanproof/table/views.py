@@ -13,7 +13,7 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
-from spanproof.arrays import Bytes, Integers, Mask, Numbers
+from spanproof.arrays import Bytes, Int64, Integers, Mask, Numbers
 
 _FEW = 1000
 _SLICES_MAX = 200  # more of them, a few dozen times, take longer than to load Arrow's `take`
@@ -116,3 +116,9 @@ def code_of(texts: pa.StringArray, text: str) -> int:
     import pyarrow.compute as pc
 
     return int(pc.index(texts, text).as_py())
+
+
+def find_text(codes: Integers, texts: pa.StringArray, text: str) -> Int64:
+    """Return the rows at which a column of codes and their dictionary has this text."""
+    code = code_of(texts, text)
+    return np.flatnonzero(codes == code) if code >= 0 else np.zeros(0, np.int64)

@@ -30,6 +30,25 @@ class Edge(NamedTuple):
     source: str
 
 
+_STRONG_ISOLATION: Final = {
+    "strict-serializable": Level(
+        "strictSER", "transactions appear to run one at a time, in real-time order"
+    ),
+    "strong-session-serializable": Level(
+        "PSSER", "transactions appear to run one at a time, in each session's order"
+    ),
+    "serializable": Level("SER", "transactions appear to run one at a time"),
+    "strong-snapshot-isolation": Level(
+        "SSI", "each snapshot includes every transaction that committed before it"
+    ),
+    "strong-session-snapshot-isolation": Level(
+        "PSSI", "each snapshot includes the earlier transactions of its session"
+    ),
+    "snapshot-isolation": Level(
+        "SI",
+        "a transaction reads one snapshot; of two concurrent writers of a key, only one commits",
+    ),
+}
 LEVELS: Final[dict[str, dict[str, Level]]] = {
     OPERATIONS: {
         "linearizable": Level(
@@ -68,26 +87,7 @@ LEVELS: Final[dict[str, dict[str, Level]]] = {
         "eventual": Level("EC", "once writes stop, all clients read the same value"),
     },
     TRANSACTIONS: {
-        "strict-serializable": Level(
-            "strictSER", "transactions appear to run one at a time, in real-time order"
-        ),
-        "strong-session-serializable": Level(
-            "PSSER", "transactions appear to run one at a time, in each session's order"
-        ),
-        "serializable": Level("SER", "transactions appear to run one at a time"),
-        "strong-snapshot-isolation": Level(
-            "SSI", "each snapshot includes every transaction that committed before it"
-        ),
-        "strong-session-snapshot-isolation": Level(
-            "PSSI", "each snapshot includes the earlier transactions of its session"
-        ),
-        "snapshot-isolation": Level(
-            "SI",
-            (
-                "a transaction reads one snapshot; of two concurrent writers of a key, only one "
-                "commits"
-            ),
-        ),
+        **_STRONG_ISOLATION,
         "prefix": Level("PC", "each transaction sees a prefix of one commit order"),
         "psi": Level(
             "PSI", "snapshots are causal; of two concurrent writers of a key, only one commits"
@@ -100,26 +100,7 @@ LEVELS: Final[dict[str, dict[str, Level]]] = {
         "pl-2": Level("PL-2", "a transaction reads only committed values"),
     },
     VERSIONS: {
-        "strict-serializable": Level(
-            "strictSER", "transactions appear to run one at a time, in real-time order"
-        ),
-        "strong-session-serializable": Level(
-            "PSSER", "transactions appear to run one at a time, in each session's order"
-        ),
-        "serializable": Level("SER", "transactions appear to run one at a time"),
-        "strong-snapshot-isolation": Level(
-            "SSI", "each snapshot includes every transaction that committed before it"
-        ),
-        "strong-session-snapshot-isolation": Level(
-            "PSSI", "each snapshot includes the earlier transactions of its session"
-        ),
-        "snapshot-isolation": Level(
-            "SI",
-            (
-                "a transaction reads one snapshot; of two concurrent writers of a key, only one "
-                "commits"
-            ),
-        ),
+        **_STRONG_ISOLATION,
         "repeatable-read": Level(
             "PL-2.99",
             "a value that a transaction has read does not change until the transaction ends",

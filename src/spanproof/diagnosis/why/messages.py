@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Mask
+from spanproof.arrays import Int32, Int64, Mask, look_up
 from spanproof.calls.errors import read_logged_messages
 from spanproof.diagnosis.why.scene import Scene
 from spanproof.findings.credentials import hide_in_message
@@ -97,5 +97,4 @@ def _find_spans(scene: Scene, logs: Logs, n_first: tuple[int, int]) -> Int32:
         for table, batch, n in ((scene.table, "spans", n_first[0]), (logs, "logs", n_first[1]))
     )
     order = np.argsort(spans, kind="stable")
-    rows = order[np.searchsorted(spans[order], wanted).clip(max=spans.size - 1)]
-    return np.where(spans[rows] == wanted, rows, -1).astype(np.int32)
+    return look_up(spans[order], order, wanted).astype(np.int32)

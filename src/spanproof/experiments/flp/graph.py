@@ -18,12 +18,12 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import product
-from typing import Any, Final
+from typing import Final
 
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.arrays import Int32, Int64
+from spanproof.arrays import Int32, Int64, join_ranges
 from spanproof.experiments.flp.processes import OUTSIDE, Configuration, Processes
 
 NONE, ZERO, ONE, BOTH = range(4)  # a set of decisions, as bits
@@ -85,7 +85,7 @@ class Graph:
         firsts, found = np.cumsum(counts) - counts, np.where(goals, 0, -1).astype(np.int32)
         level, n = np.flatnonzero(goals), 0
         while level.size:
-            before, n = self.sources[_ranges(firsts[level], counts[level])], n + 1
+            before, n = self.sources[join_ranges(firsts[level], counts[level])], n + 1
             found[before[found[before] < 0]] = n
             level = np.flatnonzero(found == n)
         return found
@@ -146,17 +146,13 @@ def _successors(processes: Processes, level: Int32) -> tuple[Int64, Int32]:
     counts = np.array([len(each) for each in steps])
     table = np.array([(after, *step.sent) for each in steps for step, after in each], np.int32)
     taken = table.reshape(-1, n + 1)[
-        _ranges((np.cumsum(counts) - counts)[inverse], counts[inverse])
+        join_ranges((np.cumsum(counts) - counts)[inverse], counts[inverse])
     ]
     origins, places = np.divmod(np.repeat(np.arange(level.size), counts[inverse]), n)
     rows = level[origins]
     rows[np.arange(len(rows)), places] = taken[:, 0]
     received = _mapped(processes.received, rows.ravel(), taken[:, 1:].ravel())
     return origins, received.reshape(rows.shape)
-
-
-def _ranges(firsts: npt.NDArray[Any], counts: npt.NDArray[Any]) -> Int64:
-    return np.repeat(firsts - (np.cumsum(counts) - counts), counts) + np.arange(counts.sum())
 
 
 def _distinct(columns: Sequence[Int32] | Int32) -> tuple[Int64, Int64]:

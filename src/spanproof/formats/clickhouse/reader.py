@@ -22,9 +22,9 @@ from spanproof.formats.clickhouse.blocks import Block
 from spanproof.formats.clickhouse.slices import owners_of
 from spanproof.formats.clickhouse.values import Column
 from spanproof.formats.foreign import SPAN_ID_BYTES, TRACE_ID_BYTES, kind_of, status_of
-from spanproof.formats.otlp import wire
 from spanproof.table import Table, building, views
 from spanproof.table.schema import TIME_MAX
+from spanproof.vocabulary import protobuf
 from spanproof.vocabulary.attributes import SERVICE_NAME
 from spanproof.vocabulary.otlp import Message, ValueType
 
@@ -132,7 +132,7 @@ def _ids(
         if name in columns:
             found[ours], spelt, odd = columns[name].ids(n_bytes)
             dialect |= spelt
-            residue += [(owner, row, field, wire.block(field, raw)) for row, raw in odd.items()]
+            residue += [(owner, row, field, protobuf.block(field, raw)) for row, raw in odd.items()]
     return found, dialect
 
 

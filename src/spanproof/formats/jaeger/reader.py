@@ -58,12 +58,13 @@ from spanproof.formats.json_values import (
     text_of,
     wrong,
 )
-from spanproof.formats.otlp.wire import Wire, attributes, block, fixed64, text
+from spanproof.formats.otlp.wire import Wire, attributes, fixed64, text
 from spanproof.formats.timestamps import unix_ns
 from spanproof.formats.unknown_keys import UnknownKeys, shape
 from spanproof.vocabulary.attributes import FOLLOWS_FROM, REF_TYPE
 from spanproof.vocabulary.dialects import Dialect
 from spanproof.vocabulary.otlp import SpanKind
+from spanproof.vocabulary.protobuf import block
 
 FORMAT: Final = "jaeger-json"
 DOMAIN_FORMAT: Final = "jaeger-domain-json"

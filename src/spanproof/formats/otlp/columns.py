@@ -25,6 +25,7 @@ from spanproof.table.growing import GrowingColumn
 from spanproof.table.interning import Interner
 from spanproof.table.schema import TIME_MAX
 from spanproof.vocabulary.otlp import ValueType
+from spanproof.vocabulary.protobuf import block
 
 _SIGNED: Final = ("scale", "positive_offset", "negative_offset")  # zig-zag on the wire
 _SPARE: Final = 2  # times the rows that the stretches so far suggest; unused ones take no memory
@@ -321,5 +322,5 @@ def _without_column(stretch: Stretch) -> list[_Odd]:
         at, size = stretch.slices(name, column)
         for row in np.flatnonzero((size != 0) & (size != width)):
             content = stretch.data[at[row] : at[row] + size[row]].tobytes()
-            odd.append((kind, int(row), number, wire.block(number, content)))
+            odd.append((kind, int(row), number, block(number, content)))
     return odd + late

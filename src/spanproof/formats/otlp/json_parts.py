@@ -10,7 +10,7 @@ from typing import Final
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.arrays import Bytes, Int64, Mask
+from spanproof.arrays import Bytes, Int64, mark_changes
 from spanproof.formats.otlp.json_texts import Speller
 from spanproof.kernels import protobuf_json as k
 from spanproof.vocabulary.otlp import FIELDS, Message
@@ -43,9 +43,9 @@ class SpanTexts:
         """
         spans = self._levels[2][rows]
         resources, scopes = (np.searchsorted(own, spans) - 1 for own in self._levels[:2])
-        opens_document = _mark_changes(groups)
-        opens_resource = opens_document | _mark_changes(resources)
-        opens_scope = opens_document | _mark_changes(scopes)
+        opens_document = mark_changes(groups)
+        opens_resource = opens_document | mark_changes(resources)
+        opens_scope = opens_document | mark_changes(scopes)
         of_spans = zip(
             _SEPARATORS[np.sum([opens_scope, opens_resource, opens_document], axis=0)],
             self._open_lists(0, b'"scopeSpans":[')[np.where(opens_resource, resources, -1)],
@@ -75,13 +75,6 @@ def join_documents(documents: list[bytes]) -> bytes:
     for document in documents:
         texts += (b",", memoryview(document)[len(_OPENING) : -len(_CLOSING)])
     return b"".join([_OPENING, *texts[1:], _CLOSING])
-
-
-def _mark_changes(values: Int64) -> Mask:
-    """True for the first value, and for each that differs from the one before it."""
-    changes = np.ones(values.size, np.bool_)
-    changes[1:] = values[1:] != values[:-1]
-    return changes
 
 
 def _list_parts(data: Bytes) -> Int64:

@@ -16,9 +16,10 @@ import numpy as np
 
 from spanproof.arrays import Int64
 from spanproof.errors import TraceError
-from spanproof.formats.otlp.wire import Wire, block
+from spanproof.formats.otlp.wire import Wire
 from spanproof.table.values import pieces
 from spanproof.vocabulary.otlp import WireType
+from spanproof.vocabulary.protobuf import block
 
 _MEMBERS: Final = {"metrics": (5, 7, 9, 10, 11), "logs": (5,)}
 _PATH: Final = (1, 2, 2)  # fields that lead from a request to its records

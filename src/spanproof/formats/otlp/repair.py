@@ -20,11 +20,11 @@ from spanproof.formats.left_out_bytes import report_left_out
 from spanproof.formats.otlp.layout import layout
 from spanproof.formats.otlp.outline import find_fault
 from spanproof.formats.otlp.protobuf_reader import CAUSES, describe_cause
-from spanproof.formats.otlp.wire import block
 from spanproof.formats.unicode import replace_invalid
 from spanproof.kernels.otlp_protobuf import CAUSE_UTF8
 from spanproof.table.values import pieces
 from spanproof.vocabulary.otlp import DEPTH_MAX, Field, Message, Type, WireType
+from spanproof.vocabulary.protobuf import block
 
 _AROUND: Final = frozenset(  # these lose a field; all other messages are kept or left out whole
     {Message.RESOURCE_SPANS, Message.RESOURCE, Message.SCOPE_SPANS, Message.SCOPE}

@@ -19,7 +19,7 @@ from spanproof.arrays import Bytes
 from spanproof.errors import TraceError
 from spanproof.formats.left_out_bytes import LeftOutBytesError
 from spanproof.formats.otlp.protobuf_reader import decode
-from spanproof.formats.otlp.wire import Wire, block, number
+from spanproof.formats.otlp.wire import Wire, number
 from spanproof.table import Table, views
 from spanproof.table.logs import Logs
 from spanproof.table.values import fields
@@ -32,7 +32,7 @@ from spanproof.vocabulary.concurrency import (
 )
 from spanproof.vocabulary.dialects import Dialect
 from spanproof.vocabulary.otlp import DIALECT_FIELD, WireType
-from spanproof.vocabulary.protobuf import varint
+from spanproof.vocabulary.protobuf import block, varint
 
 Fields = list[tuple[int, int, bytes]]
 

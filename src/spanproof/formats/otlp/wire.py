@@ -18,7 +18,7 @@ import numpy as np
 
 from spanproof.arrays import Bytes, Int64
 from spanproof.errors import TraceError
-from spanproof.vocabulary.protobuf import varint
+from spanproof.vocabulary.protobuf import block, varint
 
 Pairs = Iterable[tuple[str, object]]
 """Attributes, their values as Python has them."""
@@ -82,11 +82,6 @@ def fixed32(field: int, value: int) -> bytes:
 
 def double(field: int, value: float) -> bytes:
     return varint(field << 3 | 1) + struct.pack("<d", value)
-
-
-def block(field: int, content: bytes) -> bytes:
-    """A length-delimited field: bytes, or a message."""
-    return varint(field << 3 | 2) + varint(len(content)) + content
 
 
 def text(field: int, content: str) -> bytes:

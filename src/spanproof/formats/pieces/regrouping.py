@@ -15,7 +15,7 @@ import numpy as np
 
 from spanproof.arrays import Int64, Mask
 from spanproof.formats.otlp.protobuf_reader import collect
-from spanproof.formats.otlp.wire import Wire, block
+from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.pieces.content import Room
 from spanproof.table import Table, views
 from spanproof.table.hashes import hash_columns, id_words
@@ -23,6 +23,7 @@ from spanproof.table.identity import identify
 from spanproof.table.values import pieces
 from spanproof.vocabulary.dialects import Dialect
 from spanproof.vocabulary.otlp import SpanKind
+from spanproof.vocabulary.protobuf import block
 
 _HALF_BYTES: Final = 16  # a hash of the ids; and the row, complemented for a client
 

@@ -20,7 +20,7 @@ from spanproof.execution.events import Execution, Op, Operand
 from spanproof.formats.std.attributes import Attributes, Text, Texts
 from spanproof.formats.std.counts import LEADS_TO, NONE, counted
 from spanproof.table import Table
-from spanproof.table.building import batch
+from spanproof.table.building import batch, make_span_ids, repeat_id
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary.otlp import SpanKind
 
@@ -113,9 +113,9 @@ class _Writer:
             spans=batch(
                 "spans",
                 n,
-                trace_id=_ids(np.zeros(n, np.int64), trace_id),
-                span_id=_ids(np.arange(n)),
-                parent_span_id=_ids(parent),
+                trace_id=repeat_id(trace_id, n),
+                span_id=make_span_ids(np.arange(n)),
+                parent_span_id=make_span_ids(parent),
                 name=_named(np.concatenate([np.full(forked.size, Op.FORK), self.what[spans]])),
                 kind=int(SpanKind.INTERNAL),
                 start_time_unix_nano=np.concatenate([begun, time[self.first[spans]]]),
@@ -134,8 +134,8 @@ class _Writer:
                 "links",
                 links.size,
                 parent_id=self.row[releases].astype(np.int32),
-                trace_id=_ids(np.zeros(links.size, np.int64), trace_id),
-                span_id=_ids(links),
+                trace_id=repeat_id(trace_id, links.size),
+                span_id=make_span_ids(links),
             ),
         )
 
@@ -232,17 +232,6 @@ class _Writer:
         words = self.texts.word("read"), self.texts.word("write")
         add(names.MEMORY_OP, owner, Text(np.where(self.what[rows] == Op.WRITE, *words[::-1])))
         add(names.MEMORY_SEQ, owner, self.counts.turn[rows])
-
-
-def _ids(rows: Numbers, prefix: bytes = b"") -> pa.Array:
-    """The id of each span row, counted from 1; none for −1. With a prefix, that is the id."""
-    if prefix:
-        data = np.tile(np.frombuffer(prefix, np.uint8), (rows.size, 1))
-    else:
-        data = (rows + 1).astype(">u8")
-    kind = pa.binary(len(prefix) or 8)
-    bitmap = pa.py_buffer(np.packbits(rows >= 0, bitorder="little"))
-    return pa.Array.from_buffers(kind, rows.size, [bitmap, pa.py_buffer(data)])
 
 
 def _named(ops: Numbers) -> pa.DictionaryArray:

@@ -20,6 +20,7 @@ from typing import BinaryIO, Final, NamedTuple
 import numpy as np
 import pyarrow as pa
 
+from spanproof.arrays import mark_changes
 from spanproof.formats.store.records import SIGNALS, Record, Summary
 
 MARKER_BYTES: Final = 8
@@ -65,9 +66,7 @@ def hash_trace_ids(trace_ids: bytes) -> np.ndarray:
     halves = np.frombuffer(trace_ids, KEY)
     keys = halves[::2] * MIXER ^ halves[1::2]
     keys.sort()
-    is_new = np.ones(len(keys), bool)
-    is_new[1:] = keys[1:] != keys[:-1]
-    return keys[is_new].astype(KEY, copy=False)
+    return keys[mark_changes(keys)].astype(KEY, copy=False)
 
 
 def encode_head(marker: bytes, label: Label, keys: bytes) -> bytes:

@@ -24,6 +24,7 @@ from typing import BinaryIO, Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import join_ranges
 from spanproof.errors import TraceError
 from spanproof.formats.storage import Uri, open_binary
 from spanproof.formats.store import frames
@@ -198,8 +199,7 @@ class Segment:
         entries = np.frombuffer(data, ENTRY)
         known = np.ascontiguousarray(entries["key"])
         lows, highs = np.searchsorted(known, keys), np.searchsorted(known, keys, "right")
-        counts = highs - lows
-        rows = np.repeat(highs - np.cumsum(counts), counts) + np.arange(counts.sum())
+        rows = join_ranges(lows, highs - lows)
         return sorted(set(entries["offset"][rows].tolist()))
 
     def read_offsets(self, offsets: Iterable[int]) -> Iterator[Record]:

@@ -208,8 +208,7 @@ class _Attributes:
     def having(self, key: str) -> tuple[Int64, Int32]:
         """(attributes with that key, whose they are)."""
         if key not in self._having:
-            code = views.code_of(self._texts, key)
-            rows = np.flatnonzero(self._keys == code) if code >= 0 else np.zeros(0, np.int64)
+            rows = views.find_text(self._keys, self._texts, key)
             self._having[key] = rows, self._owner[rows]
         return self._having[key]
 

@@ -15,9 +15,10 @@ from spanproof.errors import TraceError
 from spanproof.findings.durations import plural
 from spanproof.order.skew.answer import Domain, Skew
 from spanproof.table import Table, views
+from spanproof.table.building import batch
 from spanproof.table.facts import started
 from spanproof.table.marks import with_span_attributes
-from spanproof.table.schema import SCHEMAS, TIME_MAX
+from spanproof.table.schema import TEXT, TIME_MAX
 from spanproof.vocabulary.attributes import (
     SKEW_OFFSET_LEAST_NS,
     SKEW_OFFSET_MOST_NS,
@@ -125,14 +126,12 @@ def _earlier(table: Table) -> tuple[Int64, Mask]:
 
 
 def _attributes(owners: Integers, keys: Int32, numbers: Int64) -> pa.RecordBatch:
-    schema = SCHEMAS["span_attributes"]
-    n = owners.size
-    columns = {
-        "parent_id": pa.array(owners.astype(np.int32)),
-        "key": pa.DictionaryArray.from_arrays(pa.array(keys), pa.array(list(KEYS))),
-        "type": pa.array(np.full(n, ValueType.INT, np.uint8)),
-        "int": pa.array(numbers),
-    }
-    arrays = [columns.get(f.name) for f in schema]
-    nulls = [pa.nulls(n, f.type) if a is None else a for f, a in zip(schema, arrays, strict=True)]
-    return pa.RecordBatch.from_arrays(nulls, schema=schema)
+    return batch(
+        "span_attributes",
+        owners.size,
+        parent_id=owners.astype(np.int32),
+        key=pa.DictionaryArray.from_arrays(pa.array(keys), pa.array(list(KEYS))),
+        type=int(ValueType.INT),
+        str=pa.nulls(owners.size, TEXT),
+        int=numbers,
+    )

@@ -32,6 +32,7 @@ from spanproof.table.texts import encode_texts
 from spanproof.vocabulary import calls as names
 from spanproof.vocabulary.attributes import LOGFIRE_PENDING, LOGFIRE_SPAN_TYPE, SERVICE_NAME
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
+from spanproof.vocabulary.protobuf import block
 
 KEYS: Final = (
     *(SERVICE_NAME, LOGFIRE_SPAN_TYPE, *names.METHOD, *names.URL, *names.PATH, *names.ROUTE),
@@ -185,7 +186,7 @@ def _list_keys() -> tuple[Bytes, Int32]:
 
 def _read_operations(excerpts: list[memoryview]) -> tuple[Int32, list[Operation]]:
     """(by excerpt, a place in the list; the distinct operations)."""
-    request = wire.Wire.of([wire.block(1, wire.block(2, _complete_spans(excerpts)))])
+    request = wire.Wire.of([block(1, block(2, _complete_spans(excerpts)))])
     table = Table(**collect(request, bounded=False).batches())
     calls, kind = CallAttributes(table), table.numbers("spans", "kind")
     status = table.numbers("spans", "status_code")
@@ -216,7 +217,7 @@ def _read_operations(excerpts: list[memoryview]) -> tuple[Int32, list[Operation]
 
 def _complete_spans(excerpts: list[memoryview]) -> bytes:
     """Each excerpt becomes a trace of its own, so that none changes the label of another."""
-    fields = wire.block(1, bytes(16)) + wire.block(2, b"\1" * 8)
+    fields = block(1, bytes(16)) + block(2, b"\1" * 8)
     fields += wire.fixed64(7, 10**18) + wire.fixed64(8, 10**18 + 1)
     heads = np.tile(np.frombuffer(b"\x12" + bytes(5) + fields, np.uint8), (len(excerpts), 1))
     sizes = np.array([*map(len, excerpts)])[:, None] + len(fields)

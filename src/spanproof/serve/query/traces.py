@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from spanproof.arrays import Int64, Mask
+from spanproof.arrays import Int64, Mask, look_up
 from spanproof.errors import LimitError
 from spanproof.formats.how import How
 from spanproof.formats.otlp.outline import Outline, read_outline, select_items
@@ -102,7 +102,7 @@ def fetch_traces(
     n_bytes = n_items = 0
     for record in _join(records, joined_bytes) if joined_bytes else records:
         outline = read_outline(record.signal, record.data, bounded=False)
-        piece = Piece(record, outline, _look_up(outline.trace_ids, ids, indices))
+        piece = Piece(record, outline, look_up(ids, indices, outline.trace_ids))
         n_wanted = int(np.count_nonzero(piece.is_wanted))
         n_items += n_wanted
         n_bytes += len(piece.data) if bytes_max < _UNLIMITED else 0
@@ -130,13 +130,6 @@ def _join(records: Iterable[Record], bytes_max: int) -> Iterator[Record]:
 
 def _merge(records: list[Record]) -> Record:
     return records[-1]._replace(data=b"".join([record.data for record in records]))
-
-
-def _look_up(trace_ids: np.ndarray, sorted_ids: np.ndarray, indices: Int64) -> Int64:
-    if not sorted_ids.size:
-        return np.full(trace_ids.size, -1, np.int64)
-    at = np.minimum(np.searchsorted(sorted_ids, trace_ids), sorted_ids.size - 1)
-    return np.where(sorted_ids[at] == trace_ids, indices[at], -1)
 
 
 def decode_requests(requests: list[bytes]) -> Table:

@@ -14,7 +14,7 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.arrays import Int64, Mask
+from spanproof.arrays import Int64, Mask, mark_changes
 from spanproof.errors import UsageError
 
 DELTA: Final = 1
@@ -70,8 +70,7 @@ def timeline(
     repeated, order = order[same], order[~same]
     s, begin, end = (column[order] for column in columns[:3])
     held = values[order]
-    first = np.ones(order.size, np.bool_)
-    first[1:] = s[1:] != s[:-1]
+    first = mark_changes(s)
 
     def after(condition: Mask) -> Mask:
         """The condition on a point and its predecessor, as a mask of all points."""

@@ -10,8 +10,6 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
-import numpy as np
-
 from spanproof.order import Order
 from spanproof.table import Table, views
 from spanproof.table.values import python_value
@@ -122,9 +120,7 @@ def runs_in(table: Table, parent: Sequence[int]) -> list[TracedRun]:
 
 def _executions(table: Table) -> list[int]:
     """The rows of the runs' own spans, whether or not their configurations are there."""
-    codes, texts = table.codes("spans", "name")
-    code = views.code_of(texts, names.EXECUTION)
-    return np.flatnonzero(codes == code).tolist() if code >= 0 else []
+    return views.find_text(*table.codes("spans", "name"), names.EXECUTION).tolist()
 
 
 _OF_RUN: Final = (

@@ -20,7 +20,7 @@ import pyarrow.compute
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.errors import LimitError
 from spanproof.table import Table
-from spanproof.table.building import attributes, batch
+from spanproof.table.building import attributes, batch, make_span_ids, repeat_id
 from spanproof.table.facts import ORIGIN_NS
 from spanproof.topics.machines.turing.ending import halting_states
 from spanproof.topics.machines.turing.engine import Answer, packed
@@ -82,9 +82,9 @@ def trace_of(
         spans=batch(
             "spans",
             n + 1,
-            trace_id=_repeated(trace_id, n + 1),
-            span_id=_counted(n + 1),
-            parent_span_id=_parents(n),
+            trace_id=repeat_id(trace_id, n + 1),
+            span_id=make_span_ids(np.arange(n + 1)),
+            parent_span_id=make_span_ids(np.repeat([-1, 0], [1, n])),
             name=seen.span_names(),
             kind=int(SpanKind.INTERNAL),
             start_time_unix_nano=np.append(ORIGIN_NS, start),
@@ -290,24 +290,4 @@ def _attributes(
         int=pa.array(integers, mask=no_integer),
         bool=pa.array(booleans, mask=no_boolean),
         ser=encoded_lists,
-    )
-
-
-def _repeated(id_: bytes, n: int) -> pa.Array:
-    data = np.tile(np.frombuffer(id_, np.uint8), n)
-    return pa.Array.from_buffers(pa.binary(len(id_)), n, [None, pa.py_buffer(data)])
-
-
-def _counted(n: int) -> pa.Array:
-    """Span ids from 1 on."""
-    data = (np.arange(n) + 1).astype(">u8")
-    return pa.Array.from_buffers(pa.binary(8), n, [None, pa.py_buffer(data)])
-
-
-def _parents(n: int) -> pa.Array:
-    """None for the first span, which is the parent of the n others."""
-    data = np.ones(n + 1, ">u8")
-    present = np.packbits(np.arange(n + 1) > 0, bitorder="little")
-    return pa.Array.from_buffers(
-        pa.binary(8), n + 1, [pa.py_buffer(present), pa.py_buffer(data)], null_count=1
     )

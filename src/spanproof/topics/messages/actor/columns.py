@@ -10,6 +10,7 @@ import numpy.typing as npt
 
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.table import Table, views
+from spanproof.table.attribute_columns import parse_count
 
 NONE: Final = -1
 
@@ -35,7 +36,7 @@ class Columns:
         """int32[n]: number of the text, for `text`; −1 where there is none."""
         if (key, str) not in self._read:
             found = np.full(self.n, NONE, np.int32)
-            chosen = self._with(key)
+            chosen = views.find_text(self._key, self._keys, key)
             found[self._owner[chosen]] = self._codes[chosen]
             self._read[key, str] = found
         return self._read[key, str]
@@ -53,12 +54,12 @@ class Columns:
         """int64[n]: the integer, or the one that a text of digits tells (Zipkin); else −1."""
         if (key, int) not in self._read:
             found = np.full(self.n, NONE, np.int64)
-            chosen = self._with(key)
+            chosen = views.find_text(self._key, self._keys, key)
             owner, (known, numbers) = self._owner[chosen], self._numbers
             known = known[chosen]
             found[owner[known]] = numbers[chosen[known]]
             told, place = np.unique(self._codes[chosen[~known]], return_inverse=True)
-            spelt = np.array([_number(self.text(code)) for code in told.tolist()], np.int64)
+            spelt = np.array([parse_count(self.text(code)) for code in told.tolist()], np.int64)
             found[owner[~known]] = spelt[place]
             self._read[key, int] = found
         return self._read[key, int]
@@ -67,11 +68,3 @@ class Columns:
     def _numbers(self) -> tuple[Mask, Int64]:
         """Of each attribute: whether it is an integer, and which."""
         return views.valid(self._column)[self._mine], views.values(self._column)[self._mine]
-
-    def _with(self, key: str) -> Int64:
-        code = views.code_of(self._keys, key)
-        return np.flatnonzero(self._key == code) if code >= 0 else np.zeros(0, np.int64)
-
-
-def _number(text: str) -> int:
-    return int(text) if text.isascii() and text.isdigit() and len(text) <= 18 else NONE

@@ -12,7 +12,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Mask
+from spanproof.arrays import Int32, Int64, Mask, look_up
 from spanproof.execution.numbering import dense
 from spanproof.execution.records import Records
 from spanproof.order import Order
@@ -94,19 +94,13 @@ class Recorded:
         """int64[n]: the actor that runs as the task which the attribute names; −1 for none."""
         task, named = (self.key(self.columns.codes(k)) for k in (names.PROC, key))
         known = np.flatnonzero((task >= 0) & (self.actor >= 0))
-        if not known.size:
-            return np.full(len(self), NONE, np.int64)
         tasks, first = np.unique(task[known], return_index=True)
-        place = np.minimum(np.searchsorted(tasks, named), tasks.size - 1)
-        return np.where(tasks[place] == named, self.actor[known[first]][place], NONE)
+        return look_up(tasks, self.actor[known[first]], named)
 
     def actor_at(self, row: Int64) -> Int64:
         """The actor whose handling of a message is that row of the table; −1 for none."""
         handles = self.named(names.ACTOR_HANDLE)
-        if not handles.size:
-            return np.full(row.size, NONE, np.int64)
-        place = np.minimum(np.searchsorted(self.rows[handles], row), handles.size - 1)
-        return np.where(self.rows[handles[place]] == row, self.actor[handles[place]], NONE)
+        return look_up(self.rows[handles], self.actor[handles], row)
 
     def key(self, code: Int32) -> Int64:
         """int64[n]: one number for process and text, as `actor` has it; −1 for no text."""

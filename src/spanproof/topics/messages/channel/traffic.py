@@ -188,7 +188,5 @@ class Traffic:
 
 def _with(table: Table, key: str) -> tuple[Int64, Int32]:
     """(attributes of spans with that key, their spans)."""
-    keys, texts = table.codes("span_attributes", "key")
-    code = views.code_of(texts, key)
-    rows = np.flatnonzero(keys == code) if code >= 0 else np.zeros(0, np.int64)
+    rows = views.find_text(*table.codes("span_attributes", "key"), key)
     return rows, table.numbers("span_attributes", "parent_id")[rows]

@@ -168,9 +168,7 @@ class Unread:
 
 def _say_dropped(traffic: Traffic) -> Mask:
     """bool[n]: operations whose span has the event of a message that was dropped on purpose."""
-    codes, texts = traffic.table.codes("events", "name")
-    code = views.code_of(texts, names.MESSAGE_DROPPED)
+    rows = views.find_text(*traffic.table.codes("events", "name"), names.MESSAGE_DROPPED)
     says = np.zeros(len(traffic.table), np.bool_)
-    if code >= 0:
-        says[traffic.table.numbers("events", "parent_id")[codes == code]] = True
+    says[traffic.table.numbers("events", "parent_id")[rows]] = True
     return says[traffic.records.span]

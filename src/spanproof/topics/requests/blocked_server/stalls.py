@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Integers, Mask, distinct
+from spanproof.arrays import Int32, Int64, Integers, Mask, distinct, join_ranges
 from spanproof.rules.cases import number_rows
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.vocabulary.thresholds import MS
@@ -181,5 +181,4 @@ def find_between(times: Int64, low: Int64, high: Int64) -> tuple[Integers, Integ
     order = np.argsort(times, kind="stable")
     first, last = np.searchsorted(times[order], low), np.searchsorted(times[order], high, "right")
     n = last - first
-    within = np.repeat(last - np.cumsum(n), n) + np.arange(n.sum())
-    return np.repeat(np.arange(n.size), n), order[within]
+    return np.repeat(np.arange(n.size), n), order[join_ranges(first, n)]

@@ -20,7 +20,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Float64, Int32, Int64, Integers
+from spanproof.arrays import Float64, Int32, Int64, Integers, join_ranges
 from spanproof.calls.timeline import Timeline
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.topics.requests.lost.enclosures import (
@@ -151,7 +151,7 @@ def _list_hits(spans: Processes, roots: Int32, windows: _Windows) -> tuple[Int32
     )
     n = np.minimum(last - first, ROOTS_MAX)
     window = np.repeat(windows.routes.rows, n)
-    return window, places.rows[np.repeat(first - (np.cumsum(n) - n), n) + np.arange(window.size)]
+    return window, places.rows[join_ranges(first, n)]
 
 
 def _find_matches(

@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Float64, Int32, Int64, Mask
+from spanproof.arrays import Float64, Int32, Int64, Mask, join_ranges
 from spanproof.calls.keys import (
     hash_endpoints,
     may_be_probes,
@@ -239,7 +239,7 @@ def _find_fits(
     foreign = (changes[first] != changes[last]) | (services[first] != service[roots[many]])
     n[many] = 0
     root = np.repeat(roots, n)
-    caller = calls.rows[np.repeat(low - (np.cumsum(n) - n), n) + np.arange(root.size)]
+    caller = calls.rows[join_ranges(low, n)]
     fits = spans.end[caller] >= spans.end[root]
     fits &= is_slow | (spans.duration[caller] <= 2 * spans.duration[root])
     fits &= (service[caller] != service[root]) & (trace[caller] != trace[root])

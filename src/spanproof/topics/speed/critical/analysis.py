@@ -13,15 +13,15 @@ from functools import partial
 
 import numpy as np
 
-from spanproof.arrays import Int64
 from spanproof.calls.trees import EXCLUSIONS
 from spanproof.errors import LimitError, UsageError
 from spanproof.order.vouched import NOTHING
 from spanproof.recording import Recording
 from spanproof.recording.correction import without_skew
+from spanproof.recording.extracts import gather_all
 from spanproof.recording.labelling import analyse_labels
 from spanproof.recording.selection import find_trace
-from spanproof.recording.steps import Steps, collect, gather, keep_first, together
+from spanproof.recording.steps import Steps, collect, keep_first, together
 from spanproof.topics.speed.critical import totals
 from spanproof.topics.speed.critical.contexts import Operation
 from spanproof.topics.speed.critical.counts import Counts, digest_paths
@@ -76,7 +76,7 @@ def _analyse_as_recorded(question: Question) -> Steps[CriticalPathReport]:
 
 def _analyse_together(question: Question) -> Steps[CriticalPathReport]:
     try:
-        found = yield from gather(_select_all, partial(_answer_together, question), keep_first)
+        found = yield from gather_all(partial(_answer_together, question))
     except LimitError as error:
         option = "--correct-skew" if question.correct_skew else "--across"
         raise LimitError(
@@ -86,10 +86,6 @@ def _analyse_together(question: Question) -> Steps[CriticalPathReport]:
     if isinstance(found, LimitError):
         raise found
     return found
-
-
-def _select_all(part: Recording) -> Int64:
-    return np.zeros(len(part.spans), np.int64)
 
 
 def _answer_together(question: Question, spans: Recording) -> CriticalPathReport | LimitError:

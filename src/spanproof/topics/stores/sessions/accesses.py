@@ -7,12 +7,11 @@ values: what a read saw has been settled.
 from __future__ import annotations
 
 from functools import cached_property
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.arrays import Bytes, Int32, Int64, Mask
+from spanproof.arrays import Bytes, Int32, Int64, Mask, mark_changes
 
 NO_READ: Final = -2
 INITIAL: Final = -1
@@ -63,7 +62,7 @@ class Accesses:
         self.source, self.writes, self.open = source, writes, open_
         self.invoke, self.apart = invoke, apart
         self.origin = np.arange(row.size) if origin is None else origin
-        self._new = _changes(thread)
+        self._new = mark_changes(thread)
         self.thread = np.cumsum(self._new, dtype=np.int32) - np.int32(1)
 
     def __len__(self) -> int:
@@ -97,7 +96,7 @@ class Accesses:
         """The thread's number among those of its key, or among all."""
         if not self.apart:
             return self.thread
-        first = np.maximum.accumulate(np.where(_changes(self.key), self.thread, 0))
+        first = np.maximum.accumulate(np.where(mark_changes(self.key), self.thread, 0))
         return self.thread - first
 
     @cached_property
@@ -125,7 +124,7 @@ class Accesses:
         group = self.key[writes] * np.int64(self.columns) + self.column[writes]
         by_group = np.argsort(group, kind="stable")
         writes, group = writes[by_group], group[by_group]
-        new = _changes(group)
+        new = mark_changes(group)
         first = np.flatnonzero(new)
         of = np.full(len(self), -1, np.int32)
         of[writes] = np.cumsum(new) - 1
@@ -182,10 +181,3 @@ class Accesses:
             apart=True,
             origin=order,
         )
-
-
-def _changes(column: npt.NDArray[Any]) -> Mask:
-    """Where something else begins."""
-    new = np.ones(column.size, bool)
-    new[1:] = column[1:] != column[:-1]
-    return new

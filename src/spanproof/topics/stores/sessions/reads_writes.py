@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Mask
+from spanproof.arrays import Int32, Int64, Mask, join_ranges
 from spanproof.guards.budget import check_deadline
 from spanproof.history.operations import FALSE, NEVER, NIL, NOTHING, History, Outcome
 
@@ -187,8 +187,7 @@ def _with_sources(told: ReadsWrites, kept: Mask) -> Mask:
     found = sources(told)
     more = np.flatnonzero(kept)
     while more.size:
-        first, many = found.first[more], found.many[more]
-        place = np.arange(many.sum()) + np.repeat(first - np.cumsum(many) + many, many)
+        place = join_ranges(found.first[more], found.many[more])
         more = np.unique(found.writes[place])
         more = more[~kept[more]]
         kept[more] = True

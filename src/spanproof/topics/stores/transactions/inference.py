@@ -12,7 +12,7 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.arrays import Int32, Int64
+from spanproof.arrays import Int32, Int64, mark_changes
 from spanproof.guards.budget import check_deadline
 from spanproof.kernels import isolation_order
 from spanproof.order.graph import sorted_edges
@@ -90,8 +90,7 @@ class Following:
         writers, chain = observed.writers(), self.chain
         by_key = np.lexsort((self.place[writers], chain[writers], observed.write_key))
         member, key = writers[by_key], observed.write_key[by_key]
-        new = np.ones(member.size, bool)
-        new[1:] = (key[1:] != key[:-1]) | (chain[member[1:]] != chain[member[:-1]])
+        new = mark_changes(key) | mark_changes(chain[member])
         start = np.flatnonzero(new)
         self.groups = np.searchsorted(key[start], np.arange(observed.n_keys + 1)).astype(np.int32)
         self.start = np.append(start, member.size).astype(np.int32)

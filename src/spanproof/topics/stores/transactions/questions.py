@@ -7,12 +7,11 @@ theirs together, after Cobra (Tan et al., OSDI 2020) and PolySI (Huang et al., V
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.arrays import Int32, Int64
+from spanproof.arrays import Int32, Int64, join_ranges
 from spanproof.kernels import isolation_order
 from spanproof.topics.stores.transactions.inference import Following
 from spanproof.topics.stores.transactions.levels import ExhaustedError, grown
@@ -81,7 +80,7 @@ def questions_of(state: Following) -> Questions:
                     "consistency --budget bytes=N"
                 )
             pair = np.repeat(np.arange(a.size), count)
-            reader = reads.reader[_ranges(low, count)]
+            reader = reads.reader[join_ranges(low, count)]
             kept = reader != b[pair]
             literal = 2 * question.reshape(-1)[pair] + no
             brought.append(
@@ -97,8 +96,3 @@ def questions_of(state: Following) -> Questions:
         later=later[order].astype(np.int32),
         literal=literal[order].astype(np.int32),
     )
-
-
-def _ranges(low: npt.NDArray[Any], count: npt.NDArray[Any]) -> npt.NDArray[Any]:
-    """low[0], low[0] + 1, … as many as count[0] says; then the same for the next."""
-    return np.arange(count.sum()) + np.repeat(low - (np.cumsum(count) - count), count)

@@ -17,7 +17,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Bytes, Int32, Int64
+from spanproof.arrays import Bytes, Int32, Int64, join_ranges
 from spanproof.history import NEVER, Access, Outcome, Transactions
 from spanproof.order.graph import sorted_edges, topological
 from spanproof.topics.stores.versions.observed import Versions, none
@@ -139,8 +139,7 @@ class Dependencies:
         reads = np.argsort(seen, kind="stable")
         low, high = (np.searchsorted(seen[reads], before, side) for side in ("left", "right"))
         size = high - low
-        place = np.arange(size.sum()) - np.repeat(np.cumsum(size) - size, size)
-        shown = np.concatenate([before, reads[np.repeat(low, size) + place]]).astype(np.int32)
+        shown = np.concatenate([before, reads[join_ranges(low, size)]]).astype(np.int32)
         by = np.concatenate([after, np.repeat(after, size)])
         kind = np.full(by.size, RW, np.uint8)
         kind[: before.size] = WW

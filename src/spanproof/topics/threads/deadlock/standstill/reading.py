@@ -77,8 +77,7 @@ def read_last_facts(identity: Identity, records: Records) -> list[Standstill]:
 
 def find_rows(table: Table, name: str) -> Int64:
     """Find the spans that have this name."""
-    codes, texts = table.codes("spans", "name")
-    return np.flatnonzero((codes == views.code_of(texts, name)) & (codes >= 0))
+    return views.find_text(*table.codes("spans", "name"), name)
 
 
 def _read_spans(identity: Identity, records: Records, rows: Int64) -> list[Standstill]:
