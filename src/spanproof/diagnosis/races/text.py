@@ -101,8 +101,8 @@ def _list_steps(race: Race, cause: Cause) -> list[str]:
         rows.append([step.worker, what, *_quote(place)])
         if is_call_of_helper(place, step) and (step is cause.read or step is cause.write):
             rows.append(["", "  sent by", *_quote(step.place)])
-    lines = table(rows, "<")
-    return [*lines, f"  ({count_hidden(n_hidden)})"] if n_hidden else lines
+    listed = table(rows, "<")
+    return [*listed, f"  ({count_hidden(n_hidden)})"] if n_hidden else listed
 
 
 def _quote(frame: Frame) -> tuple[str, str]:

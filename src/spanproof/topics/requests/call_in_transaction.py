@@ -82,7 +82,8 @@ def tally_enclosed(part: Recording) -> Tally:
         return {}
     time = measure_calls(requests, enclosed[0].calls)
     chosen = time >= least
-    calls, begins, ends, end_ns, is_inferred, revisions = (one[chosen] for one in enclosed[0])
+    found = _Enclosed._make(one[chosen] for one in enclosed[0])
+    calls, begins, ends, end_ns, is_inferred, revisions = found
     time = time[chosen]
 
     def describe(case: int) -> Example:
