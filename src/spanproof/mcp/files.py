@@ -32,7 +32,6 @@ from spanproof.page.faults.spans import RecordedSpans
 from spanproof.page.trace.document import describe_traces
 from spanproof.page.trace.selection import select_traces
 from spanproof.recording import Recording
-from spanproof.recording.assumptions import NOTHING_KNOWN
 from spanproof.recording.files import can_look_up
 from spanproof.recording.selection import find_trace
 from spanproof.report.banner import describe_faults, describe_outcome
@@ -62,19 +61,7 @@ class Files:
 
     @cached_property
     def _plan(self) -> Plan:
-        return make_plan(
-            self.inputs.config,
-            only=(),
-            ignore=(),
-            baseline=None,
-            trust=(),
-            distrust=(),
-            same_clock=(),
-            model="constant",
-            threads=NOTHING_KNOWN,
-            fail_on=None,
-            limit=FINDINGS_MAX,
-        )
+        return make_plan(self.inputs.config, limit=FINDINGS_MAX)
 
     @cached_property
     def _recording(self) -> Recording:

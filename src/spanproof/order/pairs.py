@@ -66,19 +66,23 @@ def reversed_pairs(
 
 def forest(parent: Int32, among: Mask) -> tuple[Int32, Int32, Int32]:
     """(rows in preorder, where each row's subtree ends, depth) of the rows chosen."""
-    from spanproof.kernels.forest import preorder
-
     rows = np.flatnonzero(among).astype(np.int32)
     number = np.full(parent.size, -1, np.int32)
     number[rows] = np.arange(rows.size, dtype=np.int32)
     above = np.where(parent[rows] >= 0, number[parent[rows]], -1)
-    child = np.argsort(above, kind="stable").astype(np.int32)
-    n_roots = int((above < 0).sum())
-    indptr = np.zeros(rows.size + 1, np.int32)
-    np.cumsum(np.bincount(above[above >= 0], minlength=rows.size), out=indptr[1:])
-    roots = np.full(rows.size + 1, -1, np.int32)
+    return walk_forest(above, np.argsort(above, kind="stable").astype(np.int32))
+
+
+def walk_forest(parent: Int32, child: Int32) -> tuple[Int32, Int32, Int32]:
+    """The same of all rows. `child` lists them by parent, roots first, in the walk's order."""
+    from spanproof.kernels.forest import preorder
+
+    n, n_roots = parent.size, int((parent < 0).sum())
+    indptr = np.zeros(n + 1, np.int32)
+    np.cumsum(np.bincount(parent[parent >= 0], minlength=n), out=indptr[1:])
+    roots = np.full(n + 1, -1, np.int32)
     roots[:n_roots] = child[:n_roots]
-    order, last, depth = (np.zeros(rows.size, np.int32) for _ in range(3))
+    order, last, depth = (np.zeros(n, np.int32) for _ in range(3))
     preorder(indptr, child[n_roots:], roots, order, last, depth)
     return order, last, depth
 

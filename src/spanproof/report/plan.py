@@ -12,7 +12,14 @@ from spanproof.errors import UsageError
 from spanproof.findings.faults import NamedFinding
 from spanproof.findings.spans import SourceLine
 from spanproof.order.vouched import Vouched
-from spanproof.recording.assumptions import Groups, Threads, assumptions, listed, vouched_for
+from spanproof.recording.assumptions import (
+    NOTHING_KNOWN,
+    Groups,
+    Threads,
+    assumptions,
+    listed,
+    vouched_for,
+)
 from spanproof.report.gate import FailOn, Gate
 from spanproof.report.known import Known, known
 from spanproof.report.options import settled
@@ -62,15 +69,15 @@ class Plan:
 def make_plan(
     names: str | Literal[False] | None,
     *,
-    only: str | Iterable[str],
-    ignore: str | Iterable[str],
-    baseline: str | os.PathLike[str] | Literal[False] | None,
-    trust: str | Iterable[str],
-    distrust: str | Iterable[str],
-    same_clock: Groups,
-    model: Literal["constant", "drift"],
-    threads: Threads,
-    fail_on: FailOn | None,
+    only: str | Iterable[str] = (),
+    ignore: str | Iterable[str] = (),
+    baseline: str | os.PathLike[str] | Literal[False] | None = None,
+    trust: str | Iterable[str] = (),
+    distrust: str | Iterable[str] = (),
+    same_clock: Groups = (),
+    model: Literal["constant", "drift"] = "constant",
+    threads: Threads = NOTHING_KNOWN,
+    fail_on: FailOn | None = None,
     limit: int | None,
     budget: float | None = None,
     checks: Check | str | Iterable[Check | str] = (),

@@ -22,7 +22,6 @@ from spanproof.findings import Finding, Harm, Judgement
 from spanproof.findings.credentials import hide_credentials
 from spanproof.findings.verdicts import ALL_FINDINGS, find_harm
 from spanproof.recording import Recording
-from spanproof.recording.assumptions import NOTHING_KNOWN
 from spanproof.report.failures import concerns
 from spanproof.report.judging import run_checks
 from spanproof.report.plan import Plan, make_plan
@@ -51,10 +50,7 @@ _Lines = dict[_Key, tuple[FindingLine, Finding]]
 
 def read_plan(names: str | Literal[False] | None) -> Plan:
     """The project's settings for `check`. Raises UsageError."""
-    return make_plan(
-        names, only=(), ignore=(), baseline=False, trust=(), distrust=(), same_clock=(),
-        model="constant", threads=NOTHING_KNOWN, fail_on=None, limit=ALL_FINDINGS, selects=False,
-    )  # fmt: skip
+    return make_plan(names, baseline=False, limit=ALL_FINDINGS, selects=False)
 
 
 def find_new(
