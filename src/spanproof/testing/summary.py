@@ -12,6 +12,7 @@ from spanproof.errors import SpanproofError, UsageError
 from spanproof.findings import Severity, Verdict
 from spanproof.findings.durations import plural
 from spanproof.findings.faults import NamedFinding, name_tests
+from spanproof.findings.lists import keep_first
 from spanproof.findings.printable import printable
 from spanproof.recording.output import written
 from spanproof.report.known import baseline_of, refuse_other_file, refuse_partial
@@ -190,6 +191,6 @@ class Summary:
 
     def _shorten(self, lines: Iterator[str]) -> list[str]:
         every = list(lines)
-        if len(every) <= _LINES_MAX or self._config.option.verbose > 0:
+        if self._config.option.verbose > 0:
             return every
-        return [*every[:_LINES_MAX], f"… {len(every) - _LINES_MAX:,} more: -v lists them"]
+        return keep_first(every, _LINES_MAX, "… {:,} more: -v lists them")

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from spanproof.cli import experiments, options, protocols, usage
 from spanproof.cli.answers import Answer, Forms, as_json
 from spanproof.cli.progress import doing
+from spanproof.findings.lists import keep_first
 from spanproof.findings.printable import printable, shell_line
 
 if TYPE_CHECKING:
@@ -189,7 +190,7 @@ def _replay(args: argparse.Namespace) -> Answer:
 
 
 def _few(names: list[str]) -> str:
-    return ", ".join(printable(name, 100) for name in names[:3]) + ", …" * (len(names) > 3)
+    return ", ".join(printable(name, 100) for name in keep_first(names, 3, "…"))
 
 
 def _trial(args: argparse.Namespace) -> Trial:
