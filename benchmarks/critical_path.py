@@ -173,7 +173,7 @@ def ours(identity):
     from spanproof.topics.speed.critical import critical_paths, totals_of
 
     totals = totals_of(critical_paths(identity))
-    return totals, totals.exclusive_ns, totals.tree()
+    return totals, totals.exclusive_ns, totals.contexts()
 
 
 def critical_path(n_spans: int, repeats: int) -> None:

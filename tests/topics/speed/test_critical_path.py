@@ -36,6 +36,7 @@ from spanproof.topics.speed.critical import (
 from spanproof.topics.speed.critical import report as values
 from spanproof.topics.speed.critical import text as wording
 from spanproof.topics.speed.critical.answer import critical_path
+from spanproof.topics.speed.critical.totals import FRAMES_MAX
 
 pytestmark = pytest.mark.kernels
 
@@ -57,8 +58,13 @@ def published(name: str) -> dict[str, list[dict[str, str]]]:
 
 
 def operations(identity) -> dict[str, int]:
-    totals = totals_of(critical_paths(identity)).by_operation()
-    return {f"[{t.operation.service}] {t.operation.name}": t.exclusive_ns for t in totals}
+    totals = totals_of(critical_paths(identity))
+    times = zip(totals.operations, totals.exclusive_ns, strict=True)
+    return {f"[{service}] {name}": ns for (service, name), ns in times if ns}
+
+
+def rank_contexts(paths, frames_max=FRAMES_MAX):
+    return totals_of(paths).contexts().rank(frames_max)
 
 
 # -- published and made cases, exactly
@@ -75,7 +81,7 @@ def test_crisp(file):
         for row in published("by-operation.csv")[file]
     }
     assert operations(identity) == {name: ns for name, ns in want.items() if ns}
-    contexts, left_out = totals_of(paths).by_context()
+    contexts, left_out = rank_contexts(paths)
     assert left_out == 0
     assert {
         " -> ".join(f"[{o.service}] {o.name}" for o in t.context): t.exclusive_ns for t in contexts
@@ -308,7 +314,7 @@ def test_wrong_questions_are_refused():
     assert critical_rows(identity, 7) == []
     assert critical_paths(identify(Table.empty())).traces.size == 0
     assert work_span(identify(Table.empty())).slack_ns.size == 0
-    assert totals_of(critical_paths(identify(Table.empty()))).by_context() == ([], 0)
+    assert rank_contexts(critical_paths(identify(Table.empty()))) == ([], 0)
 
 
 # -- laws
@@ -332,7 +338,8 @@ def test_permuted_rows_change_no_sum_and_traces_add_up(forests, chance):
 
     def summed(spans):
         totals = totals_of(critical_paths(identify(table_of(spans, shift_ns=MODERN_NS))))
-        return {t.operation: (t.exclusive_ns, t.traces) for t in totals.by_operation()}
+        rows = zip(totals.operations, totals.exclusive_ns, totals.n_traces, strict=True)
+        return {operation: (ns, n_traces) for operation, ns, n_traces in rows if ns}
 
     # Siblings that start together and are cut to one end are told apart by rows alone.
     for spans in forests:
@@ -362,7 +369,7 @@ def test_work_is_no_less_than_the_path_and_slack_is_0_on_it(spans):
     np.add.at(own, paths.row, paths.high - paths.low)
     assert (found.drag_ns <= own).all()
     assert found.what_if(np.zeros(len(spans), np.int64)).tolist() == [length]
-    contexts, left_out = totals_of(paths).by_context()
+    contexts, left_out = rank_contexts(paths)
     assert sum(t.exclusive_ns for t in contexts) == length
     assert left_out == 0
 
@@ -376,13 +383,12 @@ def chain(n: int) -> str:
 
 
 @pytest.mark.integration
-def test_a_chain_of_thousands_is_no_recursion_and_its_contexts_have_a_limit(monkeypatch):
+def test_a_chain_of_thousands_is_no_recursion_and_its_contexts_have_a_limit():
     n = 300 if INTERPRETED else 5000
-    monkeypatch.setattr("spanproof.topics.speed.critical.totals.FRAMES_MAX", n * 10)
     identity = identify(table_of(chain(n)))
     paths = critical_paths(identity)
     assert paths.length_ns.tolist() == [3 * n - 1]
-    contexts, left_out = totals_of(paths).by_context()
+    contexts, left_out = rank_contexts(paths, n * 10)
     assert left_out == n - len(contexts) > 0
     assert sum(len(t.context) for t in contexts) <= n * 10
     found = work_span(identity)

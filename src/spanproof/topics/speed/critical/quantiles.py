@@ -79,16 +79,6 @@ def find_quantiles(
     }
 
 
-def find_quantiles_here(
-    group: Int64, amount: Int64, shares: Sequence[float]
-) -> dict[int, tuple[int, ...]]:
-    """The same for amounts in memory, whose groups are small numbers."""
-    sizes = dict(enumerate(np.bincount(group).tolist()))
-    ranks = {g: [_find_rank(share, n) for share in shares] for g, n in sizes.items() if n}
-    found = _select(ranks, {"cell": group, "amount": amount})
-    return {g: tuple(found[g, rank] for rank in some) for g, some in ranks.items()}
-
-
 def _find_rank(share: float, size: int) -> int:
     return math.ceil(share * size) - 1
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Final, NamedTuple
+from typing import Final
 
 import numpy as np
 
@@ -19,7 +19,6 @@ from spanproof.calls.paths import Paths
 from spanproof.table.identity import Identity
 from spanproof.topics.speed.critical.contexts import (
     Contexts,
-    ContextTotal,
     Operation,
     number_contexts,
 )
@@ -28,16 +27,6 @@ from spanproof.vocabulary.attributes import SERVICE_NAME
 QUANTILES: Final = (0.5, 0.9, 0.99)
 _DENSE_MAX: Final = 1 << 22
 FRAMES_MAX: Final = 500_000  # operations in all contexts that are spelt out
-
-
-class OperationTotal(NamedTuple):
-    """One operation on the critical paths of all traces."""
-
-    operation: Operation
-    exclusive_ns: int
-    in_flight_ns: int  # what its spans waited to be begun
-    traces: int
-    quantiles_ns: tuple[int, ...]  # QUANTILES of its time in the traces whose path it is on
 
 
 @dataclass(frozen=True)
@@ -80,38 +69,8 @@ class Totals:
         """Internal: by operation, the traces whose path it is on."""
         return self._met(self.charged, len(self.operations))
 
-    def by_operation(self) -> list[OperationTotal]:
-        """Return the operations on the paths, sorted by most time, then by service and name."""
-        quantiles = self._quantiles()
-        columns = (self.operations, self.exclusive_ns, self.in_flight_ns, self.n_traces)
-        found = [
-            OperationTotal(operation, own, waited, met, quantiles.get(i, (0,) * len(QUANTILES)))
-            for i, (operation, own, waited, met) in enumerate(zip(*columns, strict=True))
-            if own or waited
-        ]
-        return sorted(found, key=lambda t: (-t.exclusive_ns, -t.in_flight_ns, t.operation))
-
-    def by_context(self) -> tuple[list[ContextTotal], int]:
-        """Return the calling contexts, sorted by most time, and the number that were left out.
-
-        The returned contexts list at most `FRAMES_MAX` (500,000) operations in total. The limit is
-        needed because a chain of a million spans has a million contexts, of up to a million
-        operations each.
-        """
-        return self.contexts().rank(FRAMES_MAX)
-
-    def tree(self) -> tuple[Int32, Int32, list[int]]:
-        """Return the tree of calling contexts, from which a flame graph is drawn.
-
-        The result has three sequences with an entry for each context: its parent context or −1
-        (int32[c]), its operation (int32[c]), and its self time. Callers have lower numbers than the
-        contexts that they call.
-        """
-        context, caller, called = self._contexts
-        return caller, called, self._sums(context, caller.size)
-
     def contexts(self) -> Contexts:
-        """Internal: `tree` with the operations' names, as data that merges."""
+        """Return the tree of calling contexts, as data that merges."""
         context, caller, called = self._contexts
         of_row = np.full(self.label.size, -1, np.int32)
         of_row[self.paths.row[context >= 0]] = context[context >= 0]
@@ -158,12 +117,6 @@ class Totals:
         groups_met(self.paths.bounds, group, last, count)
         found: list[int] = count.tolist()
         return found
-
-    def _quantiles(self) -> dict[int, tuple[int, ...]]:
-        """Operation → quantiles of its time in each trace whose path it is on."""
-        from spanproof.topics.speed.critical.quantiles import find_quantiles_here
-
-        return find_quantiles_here(*self.times_by_trace(), QUANTILES)
 
 
 def sums_of(group: Integers, amount: Int64, n_groups: int) -> list[int]:
