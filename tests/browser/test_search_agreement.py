@@ -153,7 +153,7 @@ def write_logs():
 @contextmanager
 def open_sources(browser, folder, lines):
     """A page of a server with these lines, in which `ask` also asks their report."""
-    documents = spanproof.check(lines, draw="html").documents
+    documents = spanproof.check(lines, draw=True).documents
     with running_server(folder) as server, closing(open_page(browser)) as page:
         assert server.post("/api/import", lines, "application/octet-stream")[0] == 200
         page.goto(f"http://127.0.0.1:{server.http}")

@@ -16,7 +16,6 @@ from tests.support.few_ids import tables
 from tests.support.notation import parse, table_of
 from tests.support.properties import examples
 from tests.support.shared import data_file
-from tests.support.traces import EARLY_CONSUMERS
 
 import spanproof
 from spanproof.drawing.spacetime import text
@@ -33,7 +32,6 @@ from spanproof.drawing.spacetime.model import (
 )
 from spanproof.drawing.spacetime.picture import Picture
 from spanproof.errors import UsageError
-from spanproof.report import drawings as page
 
 SVG = "{http://www.w3.org/2000/svg}"
 NOW = 1_780_000_000 * 10**9
@@ -329,32 +327,6 @@ def test_wrong_arguments_are_told():
         draw(CALL, axis="space")
     with pytest.raises(UsageError, match="no trace"):
         draw(CALL, trace="ffff")
-
-
-# -- in the report
-
-
-@pytest.mark.integration
-def test_the_first_spans_fill_the_room_that_findings_and_the_path_leave(monkeypatch):
-    monkeypatch.setattr(page, "STAYS_A_TRACE_MAX", 3)
-    spans = "a@web 501-999; b@web 601-701 <a; c@web 611-711 <a; d@db 401-901 <a"
-    (drawing,) = spanproof.check(
-        spanproof.Recording(table_of(spans, shift_ns=NOW)), draw=True
-    ).drawings
-    assert sorted(stay.span.name for stay in drawing.spacetime.stays) == ["a", "b", "d"]
-
-
-@pytest.mark.integration
-def test_a_page_has_room_for_so_many_spans(monkeypatch):
-    monkeypatch.setattr(page, "STAYS_MAX", 12)
-    monkeypatch.setattr(page, "STAYS_A_TRACE_MAX", 8)
-    drawings = spanproof.check(EARLY_CONSUMERS, draw=True).drawings
-    (diagram,) = (drawing.spacetime for drawing in drawings)
-    assert len(diagram.stays) == 8
-    assert diagram.left_out == (
-        "7 more spans of this trace not drawn",
-        "1 edge not drawn, from findings about omitted spans",
-    )
 
 
 def test_colours_are_those_of_a_terminal():

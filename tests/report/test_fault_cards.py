@@ -258,7 +258,7 @@ def test_times_that_are_missing_still_draw():
 
 @pytest.mark.integration
 def test_a_card_has_a_short_title_and_its_figures():
-    cards = spanproof.check(RECORDED / "demo.jsonl.gz", draw="html").documents.findings.cards
+    cards = spanproof.check(RECORDED / "demo.jsonl.gz", draw=True).documents.findings.cards
     statement = "SELECT stars FROM reviews WHERE id = ?"
     assert [(one.title, one.gist, one.statement, one.service) for one in cards] == [
         ("Retry storm in POST checkout /order/<name>", "12 attempts for one call", "", "web"),
@@ -271,5 +271,5 @@ def test_a_card_has_a_short_title_and_its_figures():
 
 @pytest.mark.integration
 def test_a_code_without_headings_has_its_kind_as_title_and_its_message_below():
-    card = spanproof.check(RECORDED / "race.jsonl.gz", draw="html").documents.findings.cards[0]
+    card = spanproof.check(RECORDED / "race.jsonl.gz", draw=True).documents.findings.cards[0]
     assert (card.title, card.gist) == ("Data race", card.message)

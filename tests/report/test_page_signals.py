@@ -21,7 +21,7 @@ SHOP = ROOT / "examples/shop/recorded/demo.jsonl.gz"
 
 
 def describe(source, **options):
-    documents = spanproof.check(source, draw="html", **options).documents
+    documents = spanproof.check(source, draw=True, **options).documents
     details = gzip.decompress(documents.details) if documents.details else None
     return documents, details and msgspec.json.decode(details, type=Details)
 

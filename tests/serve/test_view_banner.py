@@ -22,7 +22,7 @@ def describe(*cards, gaps=(), unchecked=(), **clearing):
 
 @pytest.mark.integration
 def test_failed_calls_lead_unless_they_are_old_or_there_is_an_error():
-    report = spanproof.check(ROOT / "examples/shop/recorded/demo.jsonl.gz", draw="html")
+    report = spanproof.check(ROOT / "examples/shop/recorded/demo.jsonl.gz", draw=True)
     cards = {card.code: card for card in report.documents.findings.cards}
     lost, failed = cards["propagation.lost"], cards["status.origin"]
     assert describe(failed, lost).title == failed.message

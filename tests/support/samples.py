@@ -173,7 +173,6 @@ def report() -> Report:
             "order.edges": {"parent": 6, "link": 2, "temporal": 9},
         },
         findings=FINDINGS,
-        drawings=(CHECKOUT_DRAWING, LATE_DRAWING),
         n_traces=2,
     )
 
@@ -208,16 +207,6 @@ def holding() -> Report:
         counts={},
         figures={},
         findings=(),
-        drawings=(
-            Drawing(
-                legend=CODES,
-                trace_id=LATE,
-                start_ns=T0,
-                length_ns=0,
-                bars=(Bar(span=PING, depth=0, offset_ns=0),),
-                n_spans=1,
-            ),
-        ),
         n_traces=1,
     )
 

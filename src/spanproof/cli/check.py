@@ -269,7 +269,7 @@ def _checked(args: argparse.Namespace, paths: list[str], *, is_page: bool = Fals
         plan = replace(plan, renewal=args.renewal or plan.renewal)
         plan = replace(plan, losses=(*args.losses,), failure=args.failure, is_fixed=args.is_fixed)
         return open_and_follow(
-            plan, paths, config=args.config, trace=args.trace, draw=is_page and "html", **chosen
+            plan, paths, config=args.config, trace=args.trace, draw=is_page, **chosen
         )
 
 

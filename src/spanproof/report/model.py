@@ -14,7 +14,6 @@ from spanproof.report.gate import Gate
 from spanproof.topics.registry import BUILT_IN, Registry
 
 if TYPE_CHECKING:  # they know the order's relations, and with them NumPy
-    from spanproof.drawing.waterfall.model import Drawing
     from spanproof.page.documents.embedded import Embedded
     from spanproof.recording.inputs import Input
     from spanproof.topics.speed.critical.overview import Overview
@@ -78,9 +77,8 @@ class Report:
     counts: dict[str, int]  # code → findings, exact
     figures: dict[str, Any]
     findings: tuple[NamedFinding, ...]  # by harm, then effects; capped per code unless told
-    drawings: tuple[Drawing, ...] = ()
     threads: tuple[Picture, ...] = ()  # deadlocks, locks and races drawn
-    n_traces: int = 0  # in all inputs; more than the drawings where not all are drawn
+    n_traces: int = 0  # in all inputs
     fail_on: Severity | None = Severity.WARNING  # the least that makes a check violated, if any
     explained: dict[str, dict[str, int]] = field(default_factory=dict)  # code → cause → findings
     ignored: dict[str, int] = field(default_factory=dict)  # code → findings that are not counted
@@ -89,7 +87,7 @@ class Report:
     leadership: tuple[dict[str, Any], ...] = ()  # of each Raft cluster in a log, as in the JSON
     pictures: Pictures = field(default_factory=Pictures, compare=False)
     most_time: LazyText = field(default_factory=LazyText, compare=False)  # if no finding says it
-    overview: Overview | None = None  # the operations of the page; filled like `drawings`
+    overview: Overview | None = None  # the operations of the page; filled like `documents`
     documents: Embedded | None = field(default=None, compare=False)  # all that the page shows
     registry: Registry = field(default=BUILT_IN, compare=False)  # internal; without users' code
     later_codes: frozenset[str] = frozenset()  # internal; as in `Gate`

@@ -19,7 +19,6 @@ from spanproof.findings.durations import unread
 from spanproof.recording import Options, Recording, Source
 from spanproof.recording.files import can_look_up
 from spanproof.report.assembly import drop_own_evidence
-from spanproof.report.drawings import along
 from spanproof.report.failures import concerns
 from spanproof.report.judging import run_checks
 from spanproof.rules.check import Check
@@ -58,9 +57,11 @@ def draw(
     identity = drawer.order.identity
     path = []
     if critical_path:
-        path = critical_rows(waits_of(calls_of(identity)).calls, chosen, until=critical_path)
+        segments = critical_rows(waits_of(calls_of(identity)).calls, chosen, until=critical_path)
+        # No span shows the time in flight.
+        path = [(one.row, one.start_ns, one.end_ns) for one in segments if not one.waits]
     diagram = SpaceTimes(drawer).draw(
-        *drawer.rows(chosen), mine, axis=axis, spans_max=spans_max, path=along(path)
+        *drawer.rows(chosen), mine, axis=axis, spans_max=spans_max, path=path
     )
     if drawer.n_unread:
         diagram = replace(diagram, left_out=(*diagram.left_out, unread(drawer.n_unread)))

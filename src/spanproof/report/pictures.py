@@ -25,9 +25,7 @@ _EXAMPLES_MAX: Final = 5  # findings of each code whose traces are fetched from 
 _TRACE_SPANS_MAX: Final = 5000
 
 
-def draw_recording(
-    recording: Recording, findings: Sequence[Finding], report: Report, *, with_drawings: bool
-) -> Report:
+def draw_recording(recording: Recording, findings: Sequence[Finding], report: Report) -> Report:
     """The report with all that its page shows."""
     from spanproof.report.html import describe_report
     from spanproof.topics.threads.pictures.selection import drawings_of
@@ -37,8 +35,7 @@ def draw_recording(
     if any(finding.check in of_threads for finding in findings):
         report = replace(report, threads=drawings_of(recording.executions, findings))
     report = add_overview(recording, report)
-    report = replace(report, documents=describe_report(report, recording, is_whole=True))
-    return _draw_traces(recording, findings, report) if with_drawings else report
+    return replace(report, documents=describe_report(report, recording, is_whole=True))
 
 
 def add_overview(recording: Recording | Parted, report: Report) -> Report:
@@ -60,27 +57,12 @@ def fetch_examples(parted: Parted, findings: Sequence[Finding]) -> Table:
     return merged_by_position(parted.run(collect(partial(_keep_traces, positions), add)))
 
 
-def draw_examples(
-    spans: Table, findings: Sequence[Finding], report: Report, *, with_drawings: bool
-) -> Report:
+def draw_examples(spans: Table, report: Report) -> Report:
     """The same, with only the traces of `fetch_examples`."""
     from spanproof.report.html import describe_report
 
     recording = Recording(build(spans), config=False)
-    report = replace(report, documents=describe_report(report, recording))
-    if not with_drawings:
-        return report
-    rows = ((f, recording.find_rows(np.array(f.rows, np.int64))) for f in findings)
-    inside = [replace(f, rows=tuple(at.tolist())) for f, at in rows if (at >= 0).all()]
-    return _draw_traces(recording, inside, report)
-
-
-def _draw_traces(recording: Recording, findings: Sequence[Finding], report: Report) -> Report:
-    from spanproof.drawing.waterfall.bars import Drawer
-    from spanproof.report.drawings import drawings
-
-    drawer = Drawer(recording.order, report.registry.list_codes())
-    return replace(report, drawings=drawings(drawer, findings))
+    return replace(report, documents=describe_report(report, recording))
 
 
 def _keep_traces(positions: Int64, part: Recording) -> list[Table]:

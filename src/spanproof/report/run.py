@@ -45,7 +45,7 @@ def check(
     threads: Threads = NOTHING_KNOWN,
     fail_on: FailOn | None = None,
     limit: int | None = FINDINGS_MAX,
-    draw: bool | Literal["html"] = False,
+    draw: bool = False,
     budget: float | None = None,
     checks: Check | str | Iterable[Check | str] = (),
     **options: Unpack[ScalingOptions],
@@ -65,7 +65,7 @@ def check(
     - `fail_on`: the lowest severity that fails a check, or its name. The default is warning,
       which "bug" names too. With "never", findings are only reported.
     - `limit`: how many findings of each code are listed, or None for all. Counts are not limited.
-    - `draw`: fill the report's `drawings`, and prepare `html()`. With "html", only the latter.
+    - `draw`: prepare `html()` now, instead of at its first call.
     - `budget`: the seconds of processor time for each check. One that needs more is unknown.
     - `checks`: your own checks, to run beside the built-in ones. Each is a `Check`, or a name as
       `--check` takes it.
@@ -100,7 +100,7 @@ def open_and_follow(
     *,
     config: str | None,
     trace: str,
-    draw: bool | Literal["html"],
+    draw: bool,
     **options: Unpack[ScalingOptions],
 ) -> Report:
     """As `check`, with a plan that is made. A damaged file in a folder does not hide the others."""
@@ -111,9 +111,7 @@ def open_and_follow(
     return run_opened(work, source, config=config, trace=trace, scaling=scaling, **reading)
 
 
-def follow_plan(
-    plan: Plan, recording: Recording | Parted, *, draw: bool | Literal["html"] = False
-) -> Report:
+def follow_plan(plan: Plan, recording: Recording | Parted, *, draw: bool = False) -> Report:
     """The report of a recording, with what its page needs."""
     recording = apply_plan(plan, recording)  # type: ignore[type-var] # either kind stays itself
     report, findings = assemble(plan, judge(plan, recording))
@@ -134,11 +132,10 @@ def follow_plan(
             most_time = partial(str, most_time())
         report = replace(report, most_time=LazyText(most_time))
     if isinstance(recording, Recording):
-        add_pictures = partial(pictures.draw_recording, recording)
+        drawn = partial(pictures.draw_recording, recording, findings)
     else:
-        add_pictures = partial(pictures.draw_examples, pictures.fetch_examples(recording, findings))
+        drawn = partial(pictures.draw_examples, pictures.fetch_examples(recording, findings))
         report = pictures.add_overview(recording, report) if draw else report
-    drawn = partial(add_pictures, findings, with_drawings=bool(draw) and draw != "html")
     return drawn(report) if draw else replace(report, pictures=Pictures(drawn))
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import chain
@@ -15,7 +15,7 @@ from spanproof.arrays import Int32, Int64
 from spanproof.calls.label_words import shorten
 from spanproof.calls.labels import Labels
 from spanproof.drawing.spans import SpanLines
-from spanproof.drawing.waterfall.model import Arrow, Bar, Contents, Drawing, Repeats
+from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing, Repeats
 from spanproof.drawing.waterfall.siblings import group_siblings, sum_up
 from spanproof.errors import UsageError
 from spanproof.findings import Code, Finding
@@ -56,11 +56,6 @@ class Drawer:
         trace = self.order.identity.trace[walk]
         begins = np.flatnonzero(np.diff(trace, prepend=-2))
         return walk, depth, begins, trace[begins]
-
-    @property
-    def numbers(self) -> list[int]:
-        """The traces' numbers, in order of first appearance."""
-        return [int(trace) for trace in self._walk[3].tolist()]
 
     def traces(self, findings: Sequence[Finding]) -> Iterator[TraceLine]:
         """Every trace, a line each; those with findings first."""
@@ -118,27 +113,24 @@ class Drawer:
         findings: Sequence[Finding],
         room: int | None = None,
         *,
-        above_all: Sequence[int] = (),
-        contents: Callable[[int], Contents] | None = None,
-        labels: Labels | None = None,
+        labels: Labels,
         group: bool = False,
     ) -> Drawing:
         """One trace; at most `room` bars. A reversed edge that `skew` judges is told by that.
 
-        Where the trace is cut, the rows `above_all` are kept first. `contents` is asked of each.
-        With `labels`, client spans show theirs, and a cut keeps failed spans. With `group` too,
+        Client spans show their `labels`, and a cut keeps failed spans. With `group`,
         equal siblings share a bar, unless they failed or a finding names them. A finding
         about the repetition itself is shown on the shared bar.
         """
         findings = _told_once(findings)
         whole, depth = self.rows(trace)
-        failed = whole[labels.attributes.failed[whole]].tolist() if labels else []
+        failed = whole[labels.attributes.failed[whole]].tolist()
         apart = chain(failed, *(f.rows[:1] if f.code == _REPEATED else f.rows for f in findings))
-        leader = self._leaders(whole, depth, labels, [*apart]) if labels and group else whole
+        leader = self._leaders(whole, depth, labels, [*apart]) if group else whole
         shared = leader != whole
         moved = dict(zip(whole[shared].tolist(), leader[shared].tolist(), strict=True))
         findings = [replace(f, rows=tuple(moved.get(r, r) for r in f.rows)) for f in findings]
-        named = [*chain(above_all, *(finding.rows for finding in findings), failed)]
+        named = [*chain(*(finding.rows for finding in findings), failed)]
         rows = whole[~shared]
         rows = self._cut(rows, named, room) if room and rows.size > room else rows
         order = self.order
@@ -159,11 +151,10 @@ class Drawer:
                 offset_ns=None if line.start_ns is None else line.start_ns - first,
                 missing_parent=bool(order.identity.parent[row] == MISSING),
                 error=status[row].as_py() == StatusCode.ERROR
-                or bool(labels and labels.attributes.failed[row]),
+                or bool(labels.attributes.failed[row]),
                 codes=tuple(codes[row]),
-                contents=contents(row) if contents else None,
                 label=shorten(labels.of(row), _LABEL_ROOM)
-                if labels and (row in repeats or line.kind == "client")
+                if row in repeats or line.kind == "client"
                 else "",
                 repeats=repeats.get(row),
             )

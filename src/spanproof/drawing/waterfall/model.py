@@ -4,49 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final
 
 from spanproof.findings import Code
 from spanproof.findings.spans import SpanLine
 
-if TYPE_CHECKING:  # it knows the order's relations, and with them NumPy
-    from spanproof.drawing.spacetime.model import SpaceTime
-
 SLOTS: Final = 2048  # parts of a drawing's length: finer than a terminal shows
-
-
-class Attributes(NamedTuple):
-    """Keys and values, safe to show, and how many more there are."""
-
-    pairs: tuple[tuple[str, str], ...] = ()
-    n_more: int = 0
-
-
-class Event(NamedTuple):
-    name: str
-    time_ns: int  # Unix; 0: it has none
-    attributes: Attributes
-
-
-class Link(NamedTuple):
-    trace_id: str
-    span_id: str
-    attributes: Attributes
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Contents:
-    """What a span carries beside its name and times, as far as there was room. Safe to show."""
-
-    parent_id: str = ""
-    message: str = ""  # of its status
-    scope: str = ""  # the instrumentation that made it
-    attributes: Attributes = field(default_factory=Attributes)
-    resource: Attributes = field(default_factory=Attributes)
-    events: tuple[Event, ...] = ()
-    n_events_more: int = 0
-    links: tuple[Link, ...] = ()
-    n_links_more: int = 0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -72,7 +35,6 @@ class Bar:
     missing_parent: bool = False
     error: bool = False  # status is ERROR
     codes: tuple[str, ...] = ()  # findings this span takes part in
-    contents: Contents | None = None  # only a page asks for them
     label: str = ""  # what to call it instead of its name
     repeats: Repeats | None = None
 
@@ -99,5 +61,4 @@ class Drawing:
     arrows: tuple[Arrow, ...] = ()
     n_spans: int = 0  # in the trace; more than the bars where it was cut or has repeats
     n_unread: int = 0  # parts of the input that could not be read
-    spacetime: SpaceTime | None = None  # the same trace, where its processes are worth a picture
     legend: Mapping[str, Code] = field(default_factory=dict, compare=False, repr=False)  # by code
