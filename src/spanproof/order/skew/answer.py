@@ -5,7 +5,8 @@ Refuses to know how any of it is found, and how it is worded.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Callable
+from dataclasses import dataclass, field
 from enum import Enum
 from typing import NamedTuple
 
@@ -158,6 +159,7 @@ class Skew:
     - `left_out`: counts of unused edges ("doubtful_parents", "doubtful_links", "circular",
       "untimed") and of edges missing from the data ("missing_parents", "absent_targets",
       "dropped_links").
+    - `between`: gives the range of the second clock's offset minus the first's, or None.
     """
 
     reference: str
@@ -173,3 +175,4 @@ class Skew:
     cycles: tuple[Cycle, ...]
     step: Step | None
     left_out: dict[str, int]
+    between: Callable[[int, int], Interval | None] = field(repr=False)

@@ -15,6 +15,7 @@ from spanproof.order.skew.answer import (
     Constraint,
     Cycle,
     Domain,
+    Interval,
     Model,
     Refutation,
     Skew,
@@ -58,6 +59,7 @@ class Judged:
             cycles=tuple(self.cycles()),
             step=self.step(),
             left_out=self.constraints.left_out,
+            between=self._between,
         )
 
     # -- contradictions
@@ -163,3 +165,8 @@ class Judged:
                 anchored=used is not None
                 and bool(used.graph.component[number] == used.graph.component[setting.reference]),
             )
+
+    def _between(self, cause: int, effect: int) -> Interval | None:
+        """By constant offsets, from the edges that the cause's offset comes from."""
+        used = self._grade_of(cause)
+        return None if used is None else used.offsets.between(cause, effect)
