@@ -13,6 +13,7 @@ from rich.cells import cell_len
 from rich.console import Console
 from tests.support import samples
 from tests.support.properties import examples
+from tests.support.terminal import render_waterfall
 
 from spanproof.drawing.waterfall import text as waterfall
 from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
@@ -107,7 +108,7 @@ def test_markup_in_a_name_is_a_name() -> None:
 
 
 def test_the_whole_waterfall() -> None:
-    told = waterfall.render(samples.CHECKOUT_DRAWING)
+    told = render_waterfall(samples.CHECKOUT_DRAWING)
     lines = told.split("\n")
     assert lines[0] == (
         "trace 5b8efff798038103d269b633813fc60c  8 spans, 700 ms, from 2023-11-14T22:13:20Z"
@@ -128,16 +129,16 @@ def test_the_whole_waterfall() -> None:
 
 
 def test_the_waterfall_in_ascii() -> None:
-    told = waterfall.render(samples.CHECKOUT_DRAWING, ascii_only=True)
+    told = render_waterfall(samples.CHECKOUT_DRAWING, ascii_only=True)
     assert told.isascii()
     assert "x causality.reversed_edge: 21 us before its parent" in told
-    assert set(waterfall.render(samples.CHECKOUT_DRAWING).split("\n")[1]) & BARS
+    assert set(render_waterfall(samples.CHECKOUT_DRAWING).split("\n")[1]) & BARS
 
 
 def test_a_cut_waterfall_says_so() -> None:
-    told = waterfall.render(samples.CHECKOUT_DRAWING, rows_max=2)
+    told = render_waterfall(samples.CHECKOUT_DRAWING, rows_max=2)
     assert told.endswith("… 6 more spans of this trace not shown, 3 of them in findings\n")
-    assert "… 1,000 more spans of this trace not shown\n" in waterfall.render(samples.LATE_DRAWING)
+    assert "… 1,000 more spans of this trace not shown\n" in render_waterfall(samples.LATE_DRAWING)
 
 
 times = st.integers(min_value=0, max_value=2**62)
@@ -170,7 +171,7 @@ drawings = st.builds(
 @given(drawings, st.integers(min_value=40, max_value=200), st.booleans())
 @examples(150)
 def test_no_row_is_wider_than_the_terminal(drawing: Drawing, width: int, plain: bool) -> None:
-    told = waterfall.render(drawing, width=width, ascii_only=plain).rstrip("\n").split("\n")
+    told = render_waterfall(drawing, width=width, ascii_only=plain).rstrip("\n").split("\n")
     rows = [line for line in told[1:] if "causality.reversed_edge" not in line]
     assert len(rows) == len(drawing.bars)
     assert all(cell_len(row) <= width for row in rows)

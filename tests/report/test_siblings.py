@@ -8,9 +8,9 @@ import numpy as np
 import pytest
 from tests.oracles import siblings as plain
 from tests.support.span_worlds import Span, traced
+from tests.support.terminal import render_waterfall
 
 from spanproof.drawing.waterfall.siblings import group_siblings
-from spanproof.drawing.waterfall.text import render
 from spanproof.report.picture import waterfall
 from spanproof.vocabulary.otlp import SpanKind
 
@@ -49,11 +49,11 @@ def test_groups_agree_with_the_plain_twin():
 @pytest.mark.integration
 def test_a_row_has_the_count_the_range_and_the_sum():
     table = traced([ROOT, query(10, 2), query(20, 5), query(60, 3)])
-    row, figures = render(waterfall(table, group=True)[0]).splitlines()[2:4]
+    row, figures = render_waterfall(waterfall(table, group=True)[0]).splitlines()[2:4]
     assert row.startswith("  3 × (no service) · SELECT * FROM books WHERE")
     assert row.split()[-4:] == ["10", "ms", "53", "ms"]
     assert figures.strip() == "2 ms to 5 ms each, 10 ms in total"
-    assert render(waterfall(table, group=True)[0], ascii_only=True).count("3 x ") == 1
+    assert render_waterfall(waterfall(table, group=True)[0], ascii_only=True).count("3 x ") == 1
     assert len(waterfall(table)[0].bars) == 4
 
 
@@ -92,7 +92,7 @@ def test_a_cut_keeps_the_failed_span_and_counts_the_rest():
     spans = [ROOT, *(query(at) for at in range(4)), query(5, table="a"), query(9, error=True)]
     drawing, _n = waterfall(traced(spans), group=True, room=3)
     assert [bar.error for bar in drawing.bars] == [False, False, True]
-    assert "… 1 more span of this trace not shown" in render(drawing)
+    assert "… 1 more span of this trace not shown" in render_waterfall(drawing)
 
 
 def test_the_calls_of_an_n_plus_one_share_a_row_that_has_the_finding():

@@ -82,7 +82,6 @@ class Paths:
     bounds: Int32
     begin: Int32
     top: Int32
-    across: bool = False
 
     @property
     def traces(self) -> Int32:
@@ -165,9 +164,7 @@ def paths_without_waits(
     return paths, waits, whole.traces.size - paths.traces.size
 
 
-def critical_rows(
-    source: Identity | Calls, trace: int, *, until: Until = "root", across: bool = False
-) -> list[Segment]:
+def critical_rows(source: Identity | Calls, trace: int, *, until: Until = "root") -> list[Segment]:
     """Return the segments of one trace's critical path, in time order.
 
     `trace` is the trace's number in `identity.trace`. The list is empty if the trace has no path.
@@ -181,7 +178,7 @@ def critical_rows(
         return []
     only = np.full(every.size, -1, np.int32)
     only[trace] = every[trace]
-    return _walked(calls, only, until, across).of(trace)
+    return _walked(calls, only, until, across=False).of(trace)
 
 
 def paths_below(calls: Calls, tops: Int32) -> Paths:
@@ -220,7 +217,7 @@ def _walked(calls: Calls, begin: Int32, until: Until, across: bool) -> Paths:
             )
     return Paths(
         calls=calls, until=until, row=row[:count], low=low[:count], high=high[:count],
-        waits=waits[:count], bounds=bounds, begin=begin, top=top, across=across,
+        waits=waits[:count], bounds=bounds, begin=begin, top=top,
     )  # fmt: skip
 
 

@@ -16,6 +16,7 @@ from rich.cells import cell_len
 from tests.oracles import threads as oracle
 from tests.support import programs, samples
 from tests.support.paths import OURS, ROOT
+from tests.support.terminal import render_threads
 from tests.support.traces import LATE_CLOCK
 from tests.support.viewer import read_documents
 
@@ -27,7 +28,6 @@ from spanproof.formats.std.reader import execution_of
 from spanproof.report import html
 from spanproof.topics.threads.answer import draw_threads
 from spanproof.topics.threads.deadlock import judge as deadlock
-from spanproof.topics.threads.pictures import text
 from spanproof.topics.threads.pictures.edges import nearest
 from spanproof.topics.threads.pictures.model import MANY, Picture, Race, Timeline, WaitGraph
 from spanproof.topics.threads.pictures.sections import sections
@@ -234,7 +234,7 @@ def test_the_missing_edge_stands_between_the_accesses():
     assert [(edge.cause, edge.effect) for edge in picture.edges] == [(0, 2)]
     assert not picture.ordered
     assert "nothing orders them" in svg([picture])
-    assert text.render([picture]) == (
+    assert render_threads([picture]) == (
         "T1 and T2 race for balance  T2 last synchronised with T1 before that access\n"
         "   T1\n"
         "   │   T2\n"
@@ -268,7 +268,7 @@ def test_a_long_way_is_one_arrow():
     assert picture.threads == ("T1", "T2")
     assert [(edge.cause, edge.effect, edge.n_between) for edge in picture.edges] == [(0, 2, 2)]
     assert "via 2 more threads" in svg([picture])
-    assert "via 2 more threads" in text.render([picture])
+    assert "via 2 more threads" in render_threads([picture])
 
 
 def test_strangers_have_their_start_in_common():
@@ -293,7 +293,7 @@ def test_races_that_look_alike_are_drawn_once():
     findings = [raced(0, 1, "x"), raced(2, 3, "y"), raced(1, 4, "x"), raced(5, 6, "z")]
     drawings = thread_drawings(execution, findings)
     assert [p.location for p in drawings] == ["x", "z"]
-    assert "more races" in text.render(drawings)
+    assert "more races" in render_threads(drawings)
     assert "more races" in svg(drawings)
 
 
@@ -346,7 +346,7 @@ def test_hostile_names_stay_text():
     drawing = svg(renamed(samples.HOSTILE))
     tags = {element.tag.removeprefix(SVG) for element in ET.fromstring(drawing).iter()}
     assert tags <= {"svg", "title", "desc", "style", "rect", "g", "text", "path", "polygon", "line"}
-    assert "\x1b" not in text.render(renamed(samples.HOSTILE))
+    assert "\x1b" not in render_threads(renamed(samples.HOSTILE))
 
 
 def test_a_long_name_keeps_both_ends():
@@ -368,9 +368,9 @@ def test_the_page_shows_them_and_loads_nothing():
 def test_text_is_as_wide_as_asked():
     for picture in pictures():
         if isinstance(picture, Timeline):
-            told = text.render([picture], width=80).splitlines()
+            told = render_threads([picture], width=80).splitlines()
             assert max(map(cell_len, told[1:])) <= 80
-        assert text.render([picture], ascii_only=True).isascii()
+        assert render_threads([picture], ascii_only=True).isascii()
 
 
 def test_the_documentation_shows_what_is_drawn():

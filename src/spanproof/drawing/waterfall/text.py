@@ -16,8 +16,6 @@ from rich.console import Console
 from rich.text import Text
 
 from spanproof.drawing.characters import (
-    WIDTH_PIPED,
-    as_text,
     in_ascii,
     service_styles,
     width_of,
@@ -33,19 +31,6 @@ from spanproof.findings.verdicts import UNLISTED
 ROWS_MAX: Final = 500
 _BAR_WIDTH_MIN: Final = 12
 _EIGHTHS: Final = " ▏▎▍▌▋▊▉█"
-
-
-def render(
-    drawing: Drawing,
-    *,
-    width: int = WIDTH_PIPED,
-    ascii_only: bool = False,
-    colour: bool = False,
-    rows_max: int = ROWS_MAX,
-) -> str:
-    """The waterfall as text; with `colour`, as a terminal would show it."""
-    drawn = lines(drawing, width, ascii_only=ascii_only, rows_max=rows_max)
-    return as_text(drawn, width=width, colour=colour)
 
 
 def print_waterfall(

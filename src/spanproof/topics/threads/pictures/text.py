@@ -13,7 +13,7 @@ from rich.cells import cell_len
 from rich.console import Console
 from rich.text import Text
 
-from spanproof.drawing.characters import WIDTH_PIPED, as_text, in_ascii, short, width_of, write
+from spanproof.drawing.characters import in_ascii, short, width_of, write
 from spanproof.drawing.spacetime.axis import Axis, axis
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.lists import join_first
@@ -43,17 +43,6 @@ _SHARES: Final = "▁▂▃▄▅▆▇█"
 _ASCII_SHARES: Final = str.maketrans(_SHARES, "__===###")
 
 _Bar = tuple[int, int, Stretch]  # from which column to which
-
-
-def render(
-    pictures: Sequence[Picture],
-    *,
-    width: int = WIDTH_PIPED,
-    ascii_only: bool = False,
-    colour: bool = False,
-) -> str:
-    """The pictures as text; with `colour`, as a terminal would show them."""
-    return as_text(lines(pictures, width, ascii_only=ascii_only), width=width, colour=colour)
 
 
 def print_pictures(
