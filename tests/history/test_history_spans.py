@@ -158,8 +158,8 @@ def test_servers_and_other_functions_are_no_operations() -> None:
     assert ops(told) == ["write 1 0-9"]
     assert left_out(told) == {
         "not on the client side (server, internal)": 1,
-        "without a function of the object": 1,
-        "without the name of an object": 1,
+        "not mapped to a function of the object": 1,
+        "without a key": 1,
     }
     assert told.notes == {"'ping' is not a function in the mapping": 1}
     assert told.lacking == ("1 operation does not record its key",)
@@ -169,7 +169,7 @@ def test_servers_and_other_functions_are_no_operations() -> None:
 def test_an_answer_that_was_not_recorded_is_no_answer_of_nil() -> None:
     silent = Span(0, 1, {"f": "read", "k": "x"})
     told = recorded(REGISTER, silent, write(2, 3))
-    assert (ops(told), left_out(told)) == (["write 1 2-3"], {"observations without an answer": 1})
+    assert (ops(told), left_out(told)) == (["write 1 2-3"], {"reads without a recorded answer": 1})
     assert told.lacking == ("no span records an answer",)
     assert not recorded(REGISTER, silent, write(2, 3), reads(4, 5)).lacking
     nil = recorded(replace(REGISTER, missing="null"), silent, write(2, 3))
@@ -180,7 +180,7 @@ def test_an_object_that_was_changed_in_an_unknown_way_cannot_be_judged() -> None
     silent = Span(0, 1, {"f": "write", "k": "x"})
     told = recorded(REGISTER, silent, reads(2, 3), write(4, 5, key="y"))
     assert ops(told) == ["write 1 4-5"]
-    assert left_out(told) == {"of objects that were changed in an unknown way": 2}
+    assert left_out(told) == {"on objects that were changed in an unknown way": 2}
     assert told.lacking == ("1 operation does not record the value written",)
 
 
