@@ -7,12 +7,13 @@ from itertools import product
 import pytest
 import regex
 
-from spanproof.calls import gen_ai, statements, tables
+from spanproof.calls import gen_ai, statements
 from spanproof.formats.pieces import json_text
 from spanproof.formats.printed import relaxed
 from spanproof.guards import reading
 from spanproof.guards.repeats import repeat_possessively
 from spanproof.mcp import tags
+from spanproof.probe import tables
 from spanproof.topics.processes.cspm import tokens
 
 pytestmark = pytest.mark.integration
@@ -35,7 +36,7 @@ def test_it_matches_as_another_engine_does(body, rest):
     [
         (gen_ai._LANGCHAIN_INPUT, '{"input_str": "', r"a\"", '"'),
         (statements._STRING, "'", "a''", "'"),
-        (tables._TOKEN, "FROM a", ",a", ""),
+        (tables._TOKEN, "'", r"a\'", "'"),
         (json_text._NOT_FINITE, b'"', rb"a\"", b'"'),
         (relaxed._TOKEN, b"`", rb"a\`", b"`"),
         (reading._PIECE, '"', r"a\"", '"'),

@@ -13,7 +13,8 @@ from typing import Final, NamedTuple
 
 _COMMENT: Final = r"--[^\n]*|/\*.*?(?:\*/|\Z)"
 # A backslash escapes, as in MySQL, except in the `ESCAPE '\'` that other dialects write.
-_STRING: Final = r"'\\'|'[^'\\]*(?:\\.[^'\\]*)*'?|\$(?P<tag>[a-z_]*)\$.*?(?:\$(?P=tag)\$|\Z)"
+# The repeat is lazy, since a repeated group would take memory for each escape.
+_STRING: Final = r"'\\'|'.*?(?:(?<!\\)(?:\\\\)*'|\Z)|\$(?P<tag>[a-z_]*)\$.*?(?:\$(?P=tag)\$|\Z)"
 _QUOTED: Final = r'"[^"]*"?|`[^`]*`?|\[\w+\]'
 _KEYWORD: Final = (
     r"(?<![\w.$:@])(?=[a-w])(?:DISTINCT\s+FROM"  # which compares values
