@@ -298,6 +298,13 @@ def test_an_output_named_like_a_trace_is_refused_before_the_run(system, folder):
     assert not (folder.path / "run.jsonl").exists()
 
 
+@pytest.mark.parametrize("command", ["run paxos", "workload replicas"])
+def test_traces_need_an_extension_of_traces(command, folder):
+    answer = folder.run(f"spanproof {command} --traces run.txt")
+    assert answer.status == 2
+    assert "write .jsonl, .otlp or .parquet" in answer.err
+
+
 def test_info_leaves_out_zeros_only_in_text(folder):
     facts = json.loads(folder.run(f"spanproof info {TRACE} --json").out)["inputs"][0]["facts"]
     shown = re.findall(r"(?m)^  (\w+)  ", folder.run(f"spanproof info {TRACE}").out)

@@ -34,14 +34,19 @@ def add_outputs(parser: argparse.ArgumentParser, traces: str) -> None:
     options.add_traces(group, traces)
 
 
+def check_traces(path: str | None) -> None:
+    """Raises UsageError unless the file of --traces has an extension of traces."""
+    from spanproof.errors import UsageError
+
+    if path and not path.lower().endswith(_TRACE_EXTENSIONS):
+        raise UsageError(f"{path}: unknown file extension", "write .jsonl, .otlp or .parquet")
+
+
 def output(args: argparse.Namespace, inputs: str | Sequence[str] = ()) -> Output:
     """Raises UsageError, before anything runs, for a file that cannot be written."""
     from spanproof.errors import UsageError
 
-    if args.traces and not args.traces.lower().endswith(_TRACE_EXTENSIONS):
-        raise UsageError(
-            f"{args.traces}: unknown file extension", "write .jsonl, .otlp or .parquet"
-        )
+    check_traces(args.traces)
     if args.picture and not args.picture.lower().endswith(".svg"):
         raise UsageError(f"{args.picture}: --picture writes only SVG", "use the extension .svg")
     if not args.format and args.output.lower().endswith(_TRACE_EXTENSIONS[1:]):

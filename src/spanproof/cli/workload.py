@@ -6,7 +6,7 @@ import argparse
 from functools import partial
 from typing import Final
 
-from spanproof.cli import options, usage
+from spanproof.cli import experiments, options, usage
 from spanproof.cli.consistency import add_output, answer_of
 from spanproof.cli.progress import doing
 
@@ -96,6 +96,7 @@ def parser() -> argparse.ArgumentParser:
 def run(args: argparse.Namespace) -> int:
     from spanproof.topics.stores.workload import workload
 
+    experiments.check_traces(args.traces)
     output = options.output(args, args.traces or [])
     histories = workload(
         args.store,
