@@ -2,6 +2,7 @@
 
 import json
 import os
+import subprocess
 
 import pytest
 from tests.support.node_packages import write_bundle
@@ -66,16 +67,25 @@ def test_packages_are_installed_where_the_prompt_says(tmp_path, cache, fake_npm,
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("command", "error", "message"),
-    [
-        ("exit 9", UsageError, "npm ended with status 9"),
-        ("rm -r node_modules", UsageError, "npm did not install"),
-        ("kill -INT $PPID", KeyboardInterrupt, None),
-    ],
+    ("command", "message"),
+    [("exit 9", "npm ended with status 9"), ("rm -r node_modules", "npm did not install")],
 )
-def test_a_failed_installation_leaves_nothing(cache, fake_npm, command, error, message):
+def test_a_failed_installation_leaves_nothing(cache, fake_npm, command, message):
     fake_npm(command)
-    with pytest.raises(error, match=message):
+    with pytest.raises(UsageError, match=message):
+        node.install_packages()
+    assert list(cache.iterdir()) == []
+
+
+@pytest.mark.integration
+def test_an_interrupted_installation_leaves_nothing(cache, fake_npm, monkeypatch):
+    def run_and_interrupt(*words, run=subprocess.run, **options):
+        run(*words, **options)  # a real signal could come before Popen can collect its child
+        raise KeyboardInterrupt
+
+    fake_npm("")
+    monkeypatch.setattr(subprocess, "run", run_and_interrupt)
+    with pytest.raises(KeyboardInterrupt):
         node.install_packages()
     assert list(cache.iterdir()) == []
 
