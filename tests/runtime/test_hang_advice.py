@@ -15,18 +15,26 @@ pytestmark = pytest.mark.integration
 
 RECORD = ("-m", "spanproof", "record", "-o", "x.jsonl", "--deadlock-after", "0.3", "app.py")
 HANDLER = """
-import multiprocessing, queue, signal, threading
+import multiprocessing, queue, signal, threading, time
 lock, event = multiprocessing.Lock(), multiprocessing.Event()
 items, signals = multiprocessing.SimpleQueue(), queue.SimpleQueue()
+is_handled = False
 def interrupt(): signal.raise_signal(signal.SIGUSR1)
 def interrupt_sleeper():
     while not event._cond._sleeping_count.get_value(): pass
-    signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+    event.is_set()  # returns once the sleeper has released the event's lock
+    while not is_handled:  # a signal that comes just before sem_wait() does not interrupt it
+        signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+        time.sleep(0.01)
 def act():
     {action}
 def act_later(): signals.get(), act()
 if {is_cured}: threading.Thread(target=act_later).start()
-def handle(number, frame): signals.put(number) if {is_cured} else act()
+def handle(number, frame):
+    global is_handled
+    if is_handled: return
+    is_handled = True
+    signals.put(number) if {is_cured} else act()
 signal.signal(signal.SIGUSR1, handle)
 {main}
 """
