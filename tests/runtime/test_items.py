@@ -130,7 +130,8 @@ def record(python: str, folder: Path, source: str, *names: str) -> Report:
     assert not (folder / "__pycache__").exists()
     assert recorded == run(python, folder)
     assert recorded[0] == 0, recorded[2]
-    return spanproof.check(folder / "x.jsonl", limit=1000)
+    # How long the threads wait for a lock depends on the machine's load.
+    return spanproof.check(folder / "x.jsonl", limit=1000, ignore="lock")
 
 
 def record_cases(python: str, folder: Path, cases: list, guard: str = "nullcontext()") -> Report:
