@@ -60,7 +60,9 @@ def _intercept(event, values):
             if not caller.startswith("psutil"):
                 raise FileNotFoundError(2, "No such file or directory", values[0])
     elif event == "subprocess.Popen" and "supervisor.py" in (words := values[1]):
-        words.insert(words.index("supervisor.py"), __file__)  # it runs without `site`
+        # It runs without `site`. As a script, this file would pass for an untraced application.
+        at = words.index("supervisor.py")
+        words[at:at] = ["-c", f"exec(open({__file__!r}).read())"]
 
 
 if __name__ == "__main__":
