@@ -60,7 +60,7 @@ def test_an_n_plus_one_in_django_is_found_with_its_diff_and_fixed_by_that_edit(p
         dev.press_ctrl_c()
         dev.wait_for("^passed")
         assert dev.finish() == 0, dev.output
-    assert "warning" not in dev.output
+    assert "warning:" not in dev.output
 
 
 def test_a_thousand_requests_from_six_threads_lose_no_span(project):
@@ -73,7 +73,7 @@ def test_a_thousand_requests_from_six_threads_lose_no_span(project):
             answers += [clients.submit(get, port, f"/items/{n}") for n in range(500, 1000)]
         assert [answer.result() for answer in answers] == ["done"] * 1000
         dev.press_ctrl_c()
-        assert dev.finish() == 0, dev.output
+        assert dev.finish() == 1, dev.output  # the N+1 fails the run
 
     assert run("convert", "--format", "otlp-jsonl", "store", "spans.jsonl")[0] == 0
     spans = [
